@@ -27,6 +27,11 @@ export class Outbox {
     this.isLent = true;
   }
 
+  /** Copies what is left of lent bytes: their owner does not wait for them any longer. */
+  endLoan(): void {
+    if (this.isLent) this.reserve(0);
+  }
+
   /** Makes room and returns where to write: `target[offset...]`; follow with `advance`. */
   reserve(extraBytes: number): { target: Uint8Array; offset: number } {
     const need = this.length + extraBytes;

@@ -49,8 +49,8 @@ export interface UnaryCall extends CallContext {
    */
   respondInParts(messageBytes: number): void;
   /**
-   * The next part. False: wait for `onDrain`, and leave its bytes as they are until then; or that was
-   * the last part, which is copied.
+   * The next part. False: wait for `onDrain`, and leave its bytes as they are until then or until
+   * the call has ended; or that was the last part, which is copied.
    */
   respondPart(part: Uint8Array): boolean;
   /** Registers the callback that runs each time after `respondPart` gave false for lack of room. */

@@ -139,6 +139,23 @@ test("an answer in parts that fails half-way ends with an error, never as if it 
   assert.deepEqual(harness.lines(), []);
 });
 
+test("an answer in parts that ends early sends nothing of what its memory holds afterwards", () => {
+  const { routes, calls } = kept();
+  const harness = peer(routes);
+  harness.send(settings([4, 100]));
+  harness.request(1, KEEP);
+  const memory = new Uint8Array(1000).fill(1);
+  calls[0]!.respondInParts(2000);
+  assert.equal(calls[0]!.respondPart(memory), false);
+  calls[0]!.fail(4, "too late");
+  // The answer to another client.
+  memory.fill(2);
+  harness.send(windowUpdate(1, 5000));
+  assert.deepEqual(new Set(harness.data(1).subarray(5)), new Set([1]));
+  assert.equal(harness.field(1, "grpc-status"), "4");
+  assert.equal(harness.memory.usedBytes, 0);
+});
+
 test("an answer in parts over the send limit fails before its first byte", () => {
   const { routes, calls } = kept();
   const harness = new ServerHarness({ routes, limits: { maxSendMessageBytes: 100 } });

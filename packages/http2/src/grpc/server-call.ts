@@ -526,6 +526,8 @@ export class ServerCall
       this.#deadline = null;
     }
     this.#dropRequest();
+    // The handler may fill the memory of its last part with an answer to somebody else.
+    this.outbox?.endLoan();
     this.route.handled[status < this.route.handled.length ? status : GrpcStatus.Unknown]!++;
     if (this.#server.measuresCalls) {
       const { path, isUnary } = this.route;

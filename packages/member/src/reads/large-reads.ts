@@ -306,13 +306,22 @@ class LargeRead {
 
   #finish(error: unknown): void {
     if (this.#isOver) return;
-    this.#end();
-    this.#caller.ended(error);
+    this.#isOver = true;
+    try {
+      // First: until the call has ended, the piece that it is sending is not the reader's to fill.
+      this.#caller.ended(error);
+    } finally {
+      this.#leave();
+    }
   }
 
   #end(): void {
     if (this.#isOver) return;
     this.#isOver = true;
+    this.#leave();
+  }
+
+  #leave(): void {
     this.#giveUpReading();
     this.#pieces = [];
     this.#ticket?.leave();
