@@ -16,6 +16,12 @@ import type { BufferPool } from "../core/output-buffer.ts";
 import { ErrorCode } from "../core/protocol.ts";
 import { type TimerWheel, WheelTimer } from "../core/timer-wheel.ts";
 
+/**
+ * Output that leaves in one go. Each write that the kernel takes at once makes room for the next, so a
+ * peer that reads as fast as we write would keep the event loop for the whole of a large answer.
+ */
+const TURN_OUTPUT_BYTES = 1 << 20;
+
 /** What a link needs of the server or channel that owns it. */
 export interface LinkOwner {
   readonly clock: Clock;
@@ -48,6 +54,8 @@ export class SocketLink implements ConnectionHost {
   #writing: Uint8Array | null = null;
   #writingBytes = 0;
   #isWritingSync = false;
+  /** By the running `flush`. */
+  #flushedBytes = 0;
   #closeTimer: TimerHandle | null = null;
   readonly #isRawSocket: boolean;
   readonly #onWriteDone: (error?: Error | null) => void;
@@ -207,10 +215,12 @@ export class SocketLink implements ConnectionHost {
   flush(): void {
     const connection = this.#connection;
     this.#isFlushing = true;
+    this.#flushedBytes = 0;
     while (this.#writing === null && !this.#isClosed && connection.output.length > 0) {
       const { bytes, length } = connection.takeOutput();
       this.#writing = bytes;
       this.#writingBytes = length;
+      this.#flushedBytes += length;
       this.#isWritingSync = true;
       const view = bytes.subarray(0, length);
       if (this.#isRawSocket)
@@ -226,6 +236,10 @@ export class SocketLink implements ConnectionHost {
   #written(error: Error | null): void {
     const bytes = this.#writing;
     if (bytes === null) return;
+    if (this.#isWritingSync && error === null && this.#flushedBytes >= TURN_OUTPUT_BYTES) {
+      this.#owner.timers.soon(this.#onWriteDone);
+      return;
+    }
     const length = this.#writingBytes;
     this.#writing = null;
     this.#owner.pool.give(bytes);
