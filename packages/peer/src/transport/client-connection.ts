@@ -9,6 +9,7 @@ import { connect as connectTcp, isIP, type Socket } from "node:net";
 import type { TimerHandle } from "@kvorum/base";
 import { connectTls } from "@kvorum/base/system";
 import { AnswerReader, type AnswerSink } from "./http-answer.ts";
+import { chunksTo } from "./socket-io.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { PeerUrl } from "./url-rotation.ts";
 
@@ -50,7 +51,6 @@ export class ClientConnection {
     context.track(socket);
     socket.setNoDelay(true);
     socket.once(url.isTls ? "secureConnect" : "connect", () => this.#opened());
-    socket.on("data", (chunk: Buffer) => this.#received(chunk));
     socket.on("error", (error: Error) => this.#lost(reasonOf(error)));
     socket.on("end", () => this.#ended());
     socket.on("close", () => this.#ended());
@@ -92,13 +92,14 @@ export class ClientConnection {
   #dial(): Socket {
     const { target, isTls } = this.url;
     const { localAddress } = this.#context;
+    const onread = chunksTo((chunk) => this.#received(chunk));
     // One address for each connection: the next one goes to the next.
     const way =
       "socketPath" in target
-        ? { path: target.socketPath }
+        ? { path: target.socketPath, onread }
         : {
             ...target,
-            ...{ lookup: this.#context.names.lookup, autoSelectFamily: false },
+            ...{ lookup: this.#context.names.lookup, autoSelectFamily: false, onread },
             ...(localAddress === null ? {} : { localAddress }),
           };
     if (!isTls) return connectTcp({ ...way, noDelay: true });
@@ -126,7 +127,7 @@ export class ClientConnection {
     this.#owner.opened();
   }
 
-  #received(chunk: Buffer): void {
+  #received(chunk: Uint8Array): void {
     if (this.#isClosed) return;
     this.lastReadMs = this.#context.clock.monotonicMs();
     let failure: string | null = null;

@@ -39,10 +39,14 @@ export class FrameCursor {
       this.#position = position + length;
       return chunk.subarray(position, position + length);
     }
+    if (available === 0) {
+      this.#chunk = null;
+      return null;
+    }
     const missing = length - this.#gatheredBytes;
     const count = Math.min(missing, available);
     const gathered = this.#room(length, count);
-    if (count > 0) gathered.set(chunk.subarray(position, position + count), this.#gatheredBytes);
+    gathered.set(chunk.subarray(position, position + count), this.#gatheredBytes);
     this.#gatheredBytes += count;
     if (count < missing) {
       this.#chunk = null;

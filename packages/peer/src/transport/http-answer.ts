@@ -66,10 +66,7 @@ export class AnswerReader {
   }
 
   /** @throws AnswerError; then the connection is of no more use. */
-  feed(chunk: Buffer): void {
-    // Bodies are handed on as plain arrays: entries are views of them, and whoever gets those meets
-    // one kind of object.
-    const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
+  feed(chunk: Uint8Array): void {
     let position = 0;
     while (position < chunk.length && !this.#isStopped) {
       switch (this.#awaited) {
@@ -86,7 +83,7 @@ export class AnswerReader {
           const isEnd = this.#missingBytes === 0;
           const isFixed = this.#awaited === "fixed";
           if (isEnd && !isFixed) this.#awaited = "chunk end";
-          this.#sink.answerBody(bytes.subarray(position, end));
+          this.#sink.answerBody(chunk.subarray(position, end));
           position = end;
           if (isEnd && isFixed) this.#end();
           break;
@@ -98,7 +95,7 @@ export class AnswerReader {
           position = this.#readTrailers(chunk, position);
           break;
         case "until close":
-          this.#sink.answerBody(bytes.subarray(position));
+          this.#sink.answerBody(chunk.subarray(position));
           position = chunk.length;
           break;
       }
@@ -117,9 +114,12 @@ export class AnswerReader {
     this.#sink.answerEnd();
   }
 
-  #readHead(chunk: Buffer, start: number): number {
+  #readHead(chunk: Uint8Array, start: number): number {
     const partial = this.#partialHead;
-    const bytes = partial === null ? chunk.subarray(start) : Buffer.concat([partial, chunk]);
+    const bytes =
+      partial === null
+        ? Buffer.from(chunk.buffer, chunk.byteOffset + start, chunk.length - start)
+        : Buffer.concat([partial, chunk]);
     const end = bytes.indexOf("\r\n\r\n", 0, "latin1");
     if (end < 0 ? bytes.length > this.#maxHeadBytes : end > this.#maxHeadBytes) {
       throw new AnswerError(`head of over ${this.#maxHeadBytes} bytes`);
@@ -183,7 +183,7 @@ export class AnswerReader {
     this.#lineBytes = 0;
   }
 
-  #readChunkSize(chunk: Buffer, position: number): number {
+  #readChunkSize(chunk: Uint8Array, position: number): number {
     while (position < chunk.length) {
       const byte = chunk[position++]!;
       if (byte === LF) {
@@ -208,14 +208,14 @@ export class AnswerReader {
     return position;
   }
 
-  #readChunkEnd(chunk: Buffer, position: number): number {
+  #readChunkEnd(chunk: Uint8Array, position: number): number {
     const byte = chunk[position]!;
     if (byte === LF) this.#awaitChunk();
     else if (byte !== CR) throw new AnswerError("a chunk that is longer than its size");
     return position + 1;
   }
 
-  #readTrailers(chunk: Buffer, position: number): number {
+  #readTrailers(chunk: Uint8Array, position: number): number {
     while (position < chunk.length) {
       const byte = chunk[position++]!;
       if (byte === LF) {

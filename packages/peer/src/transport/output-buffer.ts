@@ -10,6 +10,7 @@
  */
 
 import { assert } from "@kvorum/base";
+import type { DirectWriter } from "./socket-io.ts";
 
 const CHUNK_HEAD_BYTES = 10;
 const FIRST_CAPACITY_BYTES = 16 * 1024;
@@ -40,6 +41,14 @@ export class OutputBuffer {
     const start = this.#consumed;
     this.#consumed = Math.min(this.length, start + maxBytes);
     return this.bytes.subarray(start, this.#consumed);
+  }
+
+  /** Offers all that waits; what the writer takes counts as consumed, and its length is returned. */
+  offer(writer: Pick<DirectWriter, "write">): number {
+    assert(this.#chunkStart < 0, "bytes taken out of an open chunk");
+    const count = writer.write(this.bytes, this.#consumed, this.length - this.#consumed);
+    this.#consumed += count;
+    return count;
   }
 
   /** Starts over in the same memory: only when nothing reads what was taken. */

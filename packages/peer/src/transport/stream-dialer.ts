@@ -179,7 +179,7 @@ export class StreamDialer implements ConnectionOwner {
       const message = messages[i]!;
       if (this.#admits(message)) messages[admitted++] = message;
     }
-    messages.length = admitted;
+    if (admitted < messages.length) messages.length = admitted;
     if (admitted > 0) receiver.receive(messages);
   }
 

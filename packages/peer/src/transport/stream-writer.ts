@@ -15,6 +15,7 @@ import type { raftpb } from "@kvorum/proto";
 import { AppendEncoder } from "./append-frames.ts";
 import { MessageEncoder } from "./message-frames.ts";
 import { OutputBuffer } from "./output-buffer.ts";
+import { DirectWriter } from "./socket-io.ts";
 import type { FrameEncoder, StreamKind } from "./stream-kind.ts";
 import type { TransportContext } from "./transport-context.ts";
 
@@ -35,6 +36,7 @@ export class StreamWriter {
   readonly kind: StreamKind;
   readonly #context: TransportContext;
   readonly #socket: Socket;
+  readonly #direct: DirectWriter;
   readonly #owner: StreamWriterOwner;
   readonly #encoder: FrameEncoder;
   readonly #output = new OutputBuffer();
@@ -65,6 +67,7 @@ export class StreamWriter {
     this.#context = context;
     this.kind = options.kind;
     this.#socket = options.socket;
+    this.#direct = new DirectWriter(options.socket);
     this.#owner = options.owner;
     this.#encoder =
       options.kind === "message" ? new MessageEncoder() : new AppendEncoder(options.takesCommits);
@@ -111,7 +114,10 @@ export class StreamWriter {
     const output = this.#output;
     if (this.#isClosed || !output.isChunkOpen) return;
     output.endChunk();
-    if (!this.#isWriting) this.#writeOn();
+    if (this.#isWriting) return;
+    this.#takenBytes = output.offer(this.#direct);
+    if (this.#takenBytes > 0) this.#owner.writerSent(this.#takenBytes);
+    this.#writeOn();
   }
 
   /** Ends the answer in order; the messages that wait are dropped unreported. */
@@ -143,7 +149,7 @@ export class StreamWriter {
       // The kernel took all of it: what waits for its callback is only the callback.
     }
     this.#isWriting = false;
-    this.#messageEnds.length = 0;
+    this.#messageEnds = [];
     this.#leftMessages = 0;
     this.#takenBytes = 0;
     output.reset();
