@@ -90,6 +90,9 @@ interface Site {
 interface SiteOnDisk extends Site {
   /** Resolves when a thread reads; the first reads start it and are done without it. */
   startThread(): Promise<void>;
+  readonly readers: ThreadReaders;
+  /** As the readers see it. */
+  readonly time: { nowMs: number };
 }
 
 function siteOn(
@@ -164,7 +167,10 @@ function onDisk(context: TestContext, limitBytes?: number): SiteOnDisk {
     },
     close: () => sliced.close(),
   };
-  const site = siteOn(backend, new ThreadReaders({ fallback, maxThreads: 1 }), limitBytes);
+  const time = { nowMs: 0 };
+  const clock = { monotonicMs: () => time.nowMs, wallMs: () => 0 };
+  const readers = new ThreadReaders({ fallback, maxThreads: 1, clock });
+  const site = siteOn(backend, readers, limitBytes);
   const startThread = async (): Promise<void> => {
     for (let before = -1; before < slicedCount; ) {
       before = slicedCount;
@@ -179,7 +185,7 @@ function onDisk(context: TestContext, limitBytes?: number): SiteOnDisk {
     await backend.close();
     rmSync(directory, { recursive: true });
   });
-  return { ...site, startThread };
+  return { ...site, startThread, readers, time };
 }
 
 async function filledOnMemory(): Promise<Site> {
@@ -226,6 +232,18 @@ for (const [name, open] of Object.entries(kinds)) {
     }
   });
 }
+
+test("a thread starts for short reads only when they come thick and fast", async (context) => {
+  const site = onDisk(context);
+  await fill(site, 3000, 3000);
+  for (let i = 0; i < 3; i++) {
+    site.time.nowMs += 1000;
+    assert.equal(await site.read(new Call()), null);
+  }
+  assert.equal(site.readers.threadsCount, 0);
+  assert.equal(await site.read(new Call()), null);
+  assert.equal(site.readers.threadsCount, 1);
+});
 
 test("with little memory the length is measured first, and the answer read again", async (context) => {
   const site = onDisk(context, 3 << 20);

@@ -29,6 +29,15 @@ export const READER_THREADS = 4;
 /** Records up to which a read does not wait for the start of the first thread, some 100 ms. */
 export const READS_BEFORE_THREAD_RECORDS = 10_000;
 
+/**
+ * Bytes of such reads within a second from which on a thread is started. Less takes a twentieth of the
+ * member's own thread, and disturbs small requests less than a second engine that starts and compiles.
+ */
+export const THREAD_FROM_BYTES_PER_SECOND = 16 << 20;
+
+/** Pieces whose memory the member's own thread keeps for its next reads: new memory costs page faults. */
+export const SPARE_PIECES = 32;
+
 /** Milliseconds that one turn of reading takes where it shares the member's thread. */
 export const READING_SLICE_MS = 4;
 

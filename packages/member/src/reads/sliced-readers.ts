@@ -1,9 +1,9 @@
-/** Reads on the member's own thread, in slices: deterministic, for the simulator; and for a start. */
+/** Reads on the member's own thread, in slices: deterministic, for the simulator; and for light loads. */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { Backend } from "@kvorum/storage";
 import type { RecordForm } from "@kvorum/store";
-import { READING_SLICE_MS, READS_BUDGET_BYTES } from "./limits.ts";
+import { READING_SLICE_MS, READS_BUDGET_BYTES, SPARE_PIECES } from "./limits.ts";
 import { ReadingWork } from "./reading-work.ts";
 import type { Reading, ReadingEvents, RecordReaders } from "./record-readers.ts";
 
@@ -20,6 +20,7 @@ export class SlicedReaders implements RecordReaders {
   /** Readings that may have something to do, in the order of their turns. */
   readonly #busy = new Set<ReadingWork>();
   readonly #open = new Map<ReadingWork, OpenReading>();
+  readonly #spare: ArrayBufferLike[] = [];
   #turn: TimerHandle | null = null;
 
   constructor(ports: { clock: Clock; timers: Timers }) {
@@ -28,9 +29,9 @@ export class SlicedReaders implements RecordReaders {
   }
 
   open(backend: Backend, form: RecordForm, events: ReadingEvents): Reading {
-    const free: ArrayBufferLike[] = [];
+    const { pieceBytes } = form;
     const work = new ReadingWork(backend.openRevisions(), form, {
-      takeMemory: () => new Uint8Array(free.pop() ?? new ArrayBuffer(form.pieceBytes)),
+      takeMemory: () => this.#takeMemory(pieceBytes),
       piece: events.piece,
       measured: events.measured,
     });
@@ -51,10 +52,7 @@ export class SlicedReaders implements RecordReaders {
         told();
       },
       grant: (pieces, memory) => {
-        for (const { buffer } of memory) {
-          // That of a large record is let go.
-          if (buffer.byteLength === form.pieceBytes) free.push(buffer);
-        }
+        this.#keepMemory(memory, pieceBytes);
         work.grant(pieces);
         told();
       },
@@ -62,7 +60,10 @@ export class SlicedReaders implements RecordReaders {
         work.measure();
         told();
       },
-      close: () => this.#end(work),
+      close: (memory) => {
+        this.#keepMemory(memory, pieceBytes);
+        this.#end(work);
+      },
     };
   }
 
@@ -70,6 +71,19 @@ export class SlicedReaders implements RecordReaders {
     this.#turn?.cancel();
     for (const work of [...this.#open.keys()]) this.#end(work);
     return Promise.resolve();
+  }
+
+  #takeMemory(pieceBytes: number): Uint8Array {
+    const spare = this.#spare.pop();
+    return spare?.byteLength === pieceBytes ? new Uint8Array(spare) : new Uint8Array(pieceBytes);
+  }
+
+  #keepMemory(pieces: readonly Uint8Array[], pieceBytes: number): void {
+    for (const { buffer } of pieces) {
+      // That of a large record is let go.
+      if (buffer.byteLength === pieceBytes && this.#spare.length < SPARE_PIECES)
+        this.#spare.push(buffer);
+    }
   }
 
   #end(work: ReadingWork): void {

@@ -1,6 +1,6 @@
 /**
- * Reads on threads of their own. They start when the first large read comes; until one is ready
- * others do what is soon done, and all where the store has no file.
+ * Reads on threads of their own. The first one starts for a long read, or for many shorter ones; until
+ * one is ready others do what is soon done, and all where the store has no file.
  */
 
 import { availableParallelism, totalmem } from "node:os";
@@ -13,6 +13,7 @@ import {
   READS_BEFORE_THREAD_RECORDS,
   READS_BUDGET_BYTES,
   READS_BUDGET_SHARE,
+  THREAD_FROM_BYTES_PER_SECOND,
 } from "./limits.ts";
 import type { FromReader, ToReader } from "./reader-messages.ts";
 import type { Reading, ReadingEvents, RecordReaders } from "./record-readers.ts";
@@ -26,6 +27,7 @@ export const readerThreadUrl: URL = new URL(THREAD_FILE, import.meta.url);
 /** Readers of a member on disk: threads, as many as there are processors to spare. */
 export function threadReaders(ports: { clock: Clock; timers: Timers }): RecordReaders {
   return new ThreadReaders({
+    clock: ports.clock,
     fallback: new SlicedReaders(ports),
     maxThreads: Math.min(READER_THREADS, Math.max(1, availableParallelism() - 1)),
   });
@@ -36,24 +38,38 @@ export class ThreadReaders implements RecordReaders {
   readonly #fallback: RecordReaders;
   readonly #maxThreads: number;
   readonly #threads: ReaderThread[] = [];
+  readonly #clock: Clock;
+  /** What the fallback has read in the second that began then. */
+  #lateBytes = 0;
+  #lateSinceMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
   /** @param options.fallback - reads where no thread can, or not soon enough. */
-  constructor(options: { fallback: RecordReaders; maxThreads: number }) {
+  constructor(options: { fallback: RecordReaders; maxThreads: number; clock: Clock }) {
+    this.#clock = options.clock;
     this.#fallback = options.fallback;
     this.#maxThreads = options.maxThreads;
+  }
+
+  /** Those that are starting included. */
+  get threadsCount(): number {
+    return this.#threads.length;
   }
 
   open(backend: Backend, form: RecordForm, events: ReadingEvents): Reading {
     const file = this.#isClosed ? null : backend.lendFile();
     if (file === null) return this.#fallback.open(backend, form, events);
-    const idlest = this.#idlestThread();
     // What is read sooner than a thread starts need not wait for it.
-    if (idlest.isReady || form.maxRecords > READS_BEFORE_THREAD_RECORDS) {
-      return idlest.open(file, form, events);
+    const isLong = form.maxRecords > READS_BEFORE_THREAD_RECORDS;
+    if (isLong || this.#threads.some(({ isReady }) => isReady)) {
+      return this.#idlestThread().open(file, form, events);
     }
     file.release();
-    return this.#fallback.open(backend, form, events);
+    const piece = (bytes: Uint8Array): void => {
+      this.#countOwnWork(bytes.length);
+      events.piece(bytes);
+    };
+    return this.#fallback.open(backend, form, { ...events, piece });
   }
 
   async close(): Promise<void> {
@@ -70,9 +86,27 @@ export class ThreadReaders implements RecordReaders {
     const starting = threads.find(({ isReady }) => !isReady);
     if (starting !== undefined) return idlest ?? starting;
     if (threads.length >= this.#maxThreads) return idlest!;
+    const thread = this.#startThread();
+    return idlest ?? thread;
+  }
+
+  #startThread(): ReaderThread {
+    const threads = this.#threads;
     const thread = new ReaderThread(() => threads.splice(threads.indexOf(thread), 1));
     threads.push(thread);
-    return idlest ?? thread;
+    return thread;
+  }
+
+  #countOwnWork(bytes: number): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (nowMs - this.#lateSinceMs >= 1000) {
+      this.#lateSinceMs = nowMs;
+      this.#lateBytes = 0;
+    }
+    this.#lateBytes += bytes;
+    if (this.#lateBytes < THREAD_FROM_BYTES_PER_SECOND || this.#threads.length > 0) return;
+    this.#lateBytes = 0;
+    this.#startThread();
   }
 }
 
