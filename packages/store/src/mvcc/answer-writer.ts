@@ -29,7 +29,7 @@ export class AnswerWriter {
   /** A length-delimited field; `tag` is its one-byte tag. */
   field(tag: number, content: Uint8Array): void {
     const length = content.length;
-    this.#reserve(length + 6);
+    this.reserve(length + 6);
     const bytes = this.#bytes;
     bytes[this.#position++] = tag;
     const position = writeCounter(bytes, this.#position, length);
@@ -39,7 +39,7 @@ export class AnswerWriter {
   /** A record made of fields, as a length-delimited field. */
   record(tag: number, fields: RecordFields): void {
     const size = recordSize(fields);
-    this.#reserve(size + 6);
+    this.reserve(size + 6);
     this.#bytes[this.#position++] = tag;
     const position = writeCounter(this.#bytes, this.#position, size);
     this.#position = writeRecordAt(fields, this.#bytes, position);
@@ -48,7 +48,7 @@ export class AnswerWriter {
   /** A counter field; zero is absent, as in proto3. */
   counter(tag: number, value: number): void {
     if (value === 0) return;
-    this.#reserve(1 + int64Size(value));
+    this.reserve(1 + int64Size(value));
     this.#bytes[this.#position++] = tag;
     this.#position = writeCounter(this.#bytes, this.#position, value);
   }
@@ -77,7 +77,8 @@ export class AnswerWriter {
     this.#position = 0;
   }
 
-  #reserve(count: number): void {
+  /** Room for so many more bytes, at once instead of by doubling. */
+  reserve(count: number): void {
     const needed = this.#position + count;
     if (needed <= this.#bytes.length) return;
     const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2));

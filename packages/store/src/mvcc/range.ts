@@ -38,6 +38,9 @@ export function checkRange(request: RangeRequest): void {
   }
 }
 
+/** Records from which the length of an answer is estimated. */
+const SAMPLE_RECORDS = 32;
+
 export class RangeReader {
   readonly #mvcc: MvccStore;
   readonly #fields: RecordFields = new RecordFields();
@@ -114,7 +117,7 @@ export class RangeReader {
     revision: number,
     isBounded: boolean,
   ): Uint8Array | null {
-    const { index, readSizes } = this.#mvcc;
+    const { index, readSizes, writer } = this.#mvcc;
     const maxKeys = isBounded ? keysBound(request, readSizes) : Number.POSITIVE_INFINITY;
     const maxCounted = isBounded ? readSizes.smallCountKeys : Number.POSITIVE_INFINITY;
     if (request.countOnly) {
@@ -147,7 +150,13 @@ export class RangeReader {
     const end = isMore ? limit : found.count;
     for (let i = 0; i < end; i++) {
       this.#writeFound(request, found, i);
-      if (this.#mvcc.writer.position > maxBytes) return this.#giveUp();
+      if (writer.position > maxBytes) return this.#giveUp();
+      if (isBounded && i + 1 === SAMPLE_RECORDS) {
+        // What is read of an answer that turns out large is read in vain.
+        const expectedBytes = Math.ceil((writer.position / SAMPLE_RECORDS) * end);
+        if (expectedBytes > maxBytes) return this.#giveUp();
+        writer.reserve(expectedBytes);
+      }
     }
     return this.finish(count, isMore);
   }

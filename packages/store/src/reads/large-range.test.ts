@@ -202,6 +202,14 @@ test("Store.smallRange gives small answers, and null for what takes long", () =>
   assert.equal(kvs.length, 2, "nothing is left behind of an answer that was given up");
 });
 
+test("Store.smallRange judges a page by its first records, and is right behind a short beginning", () => {
+  const harness = new StoreHarness();
+  for (let i = 100; i < 400; i++) harness.put(`k${i}`, "x".repeat(i >= 200 && i < 240 ? 5000 : 1));
+  assert.equal(harness.store.smallRange(rangeRequest("k200", { rangeEnd: "l" })), null);
+  const whole = rangeRequest("k", { rangeEnd: "l" });
+  assert.deepEqual(harness.store.smallRange(whole), harness.store.range(whole));
+});
+
 test("a range whose first keys are all deleted takes long, and is found in slices", () => {
   const harness = new StoreHarness({ readSizes: { smallCountKeys: 20, sliceKeys: 8 } });
   for (let i = 10; i < 60; i++) harness.put(`k${i}`, "v");
