@@ -58,6 +58,12 @@ export const MAX_APPLYING_BYTES = 64 << 20;
 /** Bytes sent to a follower that it has not acknowledged, beyond which it gets no more. */
 export const MAX_INFLIGHT_BYTES = 8 << 20;
 
+/** How long news of a commit may wait for entries to travel with, in milliseconds. */
+export const COMMIT_NOTICE_WAIT_MS = 2;
+
+/** For so many milliseconds after it has forwarded a request, a follower hears of commits at once. */
+export const FORWARDING_MEMORY_MS = 1000;
+
 /** Followers that wait for a snapshot; of more, raft hears a failure and asks again. */
 export const MAX_WAITING_SNAPSHOTS = 16;
 
@@ -91,6 +97,9 @@ export const SLICE_MS = 4;
 
 /** The same for a long job that nobody else waits for: each small request waits for such a turn. */
 export const JOB_SLICE_MS = 1;
+
+/** What such a turn shrinks to while the loop has little else to do, and comes back to the job at once. */
+export const SHORT_JOB_SLICE_MS = 0.1;
 
 /** Records of a removed tree of the v2 keyspace that one turn deletes, and the pause behind it. */
 export const CLEANING_SLICE_NODES = 500;

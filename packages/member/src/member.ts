@@ -195,6 +195,7 @@ export class Member {
     await this.largeReads.close();
     await loop.settle();
     loop.stop();
+    this.#parts.notices.flush();
     this.#failWaiting();
     upkeep.stopCommits();
     await transport.stop();

@@ -39,6 +39,7 @@ import { RequestIds } from "./log/request-ids.ts";
 import { StateMaintenance } from "./maintenance.ts";
 import type { MemberSettings, MemberWorld } from "./member-options.ts";
 import { AppendStatistics } from "./peers/append-statistics.ts";
+import { CommitNotices } from "./peers/commit-notices.ts";
 import { PeerLinks } from "./peers/peer-links.ts";
 import { createPeerReceiver } from "./peers/peer-receiver.ts";
 import { StoreBacklog } from "./peers/store-backlog.ts";
@@ -105,6 +106,7 @@ interface Replication {
   readonly outgoing: OutgoingSnapshots;
   readonly transport: PeerTransport;
   readonly links: PeerLinks;
+  readonly notices: CommitNotices;
   readonly backlog: StoreBacklog;
   readonly appends: AppendStatistics;
   readonly leadership: Leadership;
@@ -156,16 +158,24 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     reported: (to, outcome) => loop.run(() => node.reportSnapshot(to, outcome)),
   });
   const appends = new AppendStatistics(clock);
+  const notices = new CommitNotices({ clock, timers, send: (late) => links.sendNow(late) });
   const backlog = new StoreBacklog({
     ...{ backend: disk.backend, logger, limits: flowLimits(settings.flowLimits) },
     refused: (proposal) => loop.refuse(proposal),
   });
   const receiver = createPeerReceiver({
-    ...{ store, loop, incoming, outgoing, appends, backlog, departure },
+    ...{ store, loop, incoming, outgoing, appends, notices, backlog, departure },
   });
   const transport = world.openTransport({ memberId: id, clusterId }, receiver);
   outgoing.attach(transport);
-  const links = new PeerLinks({ localId: id, store, transport, outgoing, appends });
+  const links: PeerLinks = new PeerLinks({
+    localId: id,
+    store,
+    transport,
+    outgoing,
+    appends,
+    notices,
+  });
   const leadership = new Leadership({
     ...{ id, node, loop, links, readIndexes, clock, timers, settings, metrics, logger },
   });
@@ -173,6 +183,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
   return {
     ...{ node, ids, waiters, readIndexes, replacement, loop, loopHolds, jobs, files, checkpoints },
     ...{ departure, incoming, outgoing, transport, links, backlog, appends, leadership, transfer },
+    notices,
   };
 }
 

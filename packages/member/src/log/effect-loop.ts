@@ -336,7 +336,10 @@ export class EffectLoop {
     // Peers get their entries before the local disk does: the two writes overlap.
     if (messages.length > 0) this.#events.send(messages);
     if (storageAppend !== null) this.#append(storageAppend);
-    if (ready.storageApply !== null) this.#applying.add(ready.storageApply);
+    if (ready.storageApply === null) return;
+    // Others wait for the new entries to be durable; no answer to the older ones leaves before that.
+    if (ready.entries.length > 0 && this.#heldAppends === null) this.#syncWaiting();
+    this.#applying.add(ready.storageApply);
   }
 
   #append(message: raftpb.Message): void {

@@ -15,6 +15,7 @@ function links(ids: readonly bigint[]) {
     get: (id: bigint) => list.find((member) => member.id === id),
   };
   const part = new PeerLinks({
+    notices: { sift: (messages) => [...messages], forget: () => {} },
     localId: 1n,
     store: { members } as unknown as Store,
     transport: {

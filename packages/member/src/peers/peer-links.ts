@@ -11,6 +11,7 @@ import type { Store } from "@kvorum/store";
 import type { BootstrapMember } from "../member-options.ts";
 import type { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
 import type { AppendStatistics } from "./append-statistics.ts";
+import type { CommitNotices } from "./commit-notices.ts";
 
 export interface PeerLinksOptions {
   readonly localId: bigint;
@@ -18,6 +19,7 @@ export interface PeerLinksOptions {
   readonly transport: PeerTransport;
   readonly outgoing: Pick<OutgoingSnapshots, "add" | "removed">;
   readonly appends: AppendStatistics;
+  readonly notices: Pick<CommitNotices, "sift" | "forget">;
 }
 
 export class PeerLinks {
@@ -30,6 +32,12 @@ export class PeerLinks {
 
   /** Raft's messages, in order. */
   send(messages: readonly raftpb.Message[]): void {
+    const leaving = this.#options.notices.sift(messages);
+    if (leaving.length > 0) this.sendNow(leaving);
+  }
+
+  /** The same for messages of which none is to wait. */
+  sendNow(messages: readonly raftpb.Message[]): void {
     const { appends, transport, outgoing } = this.#options;
     appends.countSent(messages);
     if (messages.some(({ type }) => type === MessageType.MsgSnap)) {
@@ -68,7 +76,8 @@ export class PeerLinks {
   }
 
   #forget(id: bigint): void {
-    const { appends, outgoing, transport } = this.#options;
+    const { appends, notices, outgoing, transport } = this.#options;
+    notices.forget(id);
     this.#peers.delete(id);
     transport.removePeer(id);
     appends.forget(id);

@@ -6,6 +6,7 @@ import type { EffectLoop } from "../log/effect-loop.ts";
 import type { IncomingSnapshots } from "../snapshots/incoming-snapshots.ts";
 import type { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
 import type { AppendStatistics } from "./append-statistics.ts";
+import type { CommitNotices } from "./commit-notices.ts";
 import type { StoreBacklog } from "./store-backlog.ts";
 
 export interface PeerReceiverParts {
@@ -14,15 +15,17 @@ export interface PeerReceiverParts {
   readonly incoming: IncomingSnapshots;
   readonly outgoing: OutgoingSnapshots;
   readonly appends: AppendStatistics;
+  readonly notices: CommitNotices;
   readonly backlog: StoreBacklog;
   readonly departure: { leave(delayMs: number): void };
 }
 
 export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
-  const { store, loop, incoming, outgoing, appends, backlog, departure } = parts;
+  const { store, loop, incoming, outgoing, appends, notices, backlog, departure } = parts;
   return {
     receive: (messages) => {
       appends.countReceived(messages);
+      notices.received(messages);
       loop.receive(backlog.admit(messages));
     },
     openSnapshot: (message, format) => incoming.open(message, format),
