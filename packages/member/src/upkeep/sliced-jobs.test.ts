@@ -60,7 +60,12 @@ test("run() lets jobs that come together share the time of one turn", () => {
   const results: string[] = [];
   const jobs = new SlicedJobs({ ...time, sliceMs: 4 });
   const names = ["a", "b", "c", "d", "e"];
-  for (const name of names) jobs.run(count(log, name, 50), (r) => results.push(r), unexpected);
+  const ended = (name: string): void => {
+    // A job's end is a step too, and may be the only one of its turn.
+    log.push(name);
+    results.push(name);
+  };
+  for (const name of names) jobs.run(count(log, name, 50), ended, unexpected);
   assert.equal(log.at(-1)?.[0], "a", "the others wait for their turns");
   while (time.turns.length > 0) {
     const before = log.length;
@@ -127,4 +132,24 @@ test("run() reports what a job throws", () => {
   }
   new SlicedJobs(fakeTime()).run(broken(), unexpected, (error) => failures.push(error));
   assert.match(String(failures[0]), /broken/);
+});
+
+test("a turn of a job is as long as the others had the loop, within bounds", () => {
+  const { timers, turns } = fakeTime();
+  let nowMs = 0;
+  function* endless(): Generator<void, never> {
+    for (;;) {
+      nowMs += 1 / 8;
+      yield;
+    }
+  }
+  const clock = { monotonicMs: () => nowMs, wallMs: () => 0 };
+  new SlicedJobs({ clock, timers }).run(endless(), unexpected, unexpected);
+  const turnAfter = (othersMs: number): number => {
+    nowMs += othersMs;
+    const startMs = nowMs;
+    turns.shift()!();
+    return nowMs - startMs;
+  };
+  assert.deepEqual([0, 0.5, 20, 0].map(turnAfter), [1 / 8, 0.5, 1, 1 / 8]);
 });

@@ -1,11 +1,14 @@
 /**
  * Long work in short slices: a job is a generator that yields often; between slices the event
  * loop serves everybody else. Jobs take turns, so two long ones do not starve each other.
+ *
+ * A turn is as long as the others have had the loop before it, within bounds: a lone request waits
+ * for next to nothing, and under load the jobs keep their share.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
-import { JOB_SLICE_MS } from "../limits.ts";
+import { JOB_SLICE_MS, SHORT_JOB_SLICE_MS } from "../limits.ts";
 
 interface Job {
   hasBegun: boolean;
@@ -102,29 +105,33 @@ export class SlicedJobs {
 
   #runFirstSlice(job: Job): boolean {
     const startMs = this.#clock.monotonicMs();
-    const isDone = this.#runSlice(job);
+    const isDone = this.#runSlice(job, this.#sliceMs);
     this.#spentMs += this.#clock.monotonicMs() - startMs;
     return isDone;
   }
 
-  #runSlice(job: Job): boolean {
+  #runSlice(job: Job, sliceMs: number): boolean {
     const startMs = this.#clock.monotonicMs();
     job.hasBegun = true;
-    const isDone = job.step(startMs + this.#sliceMs);
+    const isDone = job.step(startMs + sliceMs);
     this.#held?.(this.#clock.monotonicMs() - startMs);
     return isDone;
   }
 
   #arm(): void {
-    this.#next ??= this.#timers.soon(() => {
+    if (this.#next !== null) return;
+    const armedMs = this.#clock.monotonicMs();
+    this.#next = this.#timers.soon(() => {
       this.#next = null;
       this.#spentMs = 0;
-      const endMs = this.#clock.monotonicMs() + this.#sliceMs;
+      const nowMs = this.#clock.monotonicMs();
+      const endMs = nowMs + this.#sliceMs;
+      const sliceMs = Math.min(this.#sliceMs, Math.max(SHORT_JOB_SLICE_MS, nowMs - armedMs));
       // Very many short ones may wait, which are over with their first slices: they share a turn.
       for (let isShort = true; isShort && this.#jobs.length > 0; ) {
         const job = this.#jobs.shift()!;
         isShort = !job.hasBegun;
-        if (!this.#runSlice(job)) {
+        if (!this.#runSlice(job, isShort ? this.#sliceMs : sliceMs)) {
           this.#jobs.push(job);
           break;
         }
