@@ -5,7 +5,6 @@
 
 import { byteToText, codePoint, sequenceLength, textToBytes } from "./byte-text.ts";
 
-const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u;
 const SHORT_ESCAPES: { readonly [code: number]: string } = {
   7: "\\a",
   8: "\\b",
@@ -44,8 +43,13 @@ function quoteCodePoint(code: number): string {
   if (short !== undefined) return short;
   if (code < 0x20 || code === 0x7f) return `\\x${hex(code, 2)}`;
   const character = String.fromCodePoint(code);
-  if (code < 0x7f || PRINTABLE.test(character)) return character;
+  if (code < 0x7f || isPrintable(character)) return character;
   return code < 0x10000 ? `\\u${hex(code, 4)}` : `\\U${hex(code, 8)}`;
+}
+
+/** The pattern is no constant: its classes would cost every start a millisecond. */
+function isPrintable(character: string): boolean {
+  return /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(character);
 }
 
 function hex(value: number, digits: number): string {

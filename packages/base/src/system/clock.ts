@@ -13,8 +13,9 @@ const { hrtime } = process;
 export const systemClock: Clock = {
   // As precise as `performance.now`, which costs a short command several milliseconds to load.
   monotonicMs() {
-    const [seconds, nanoseconds] = hrtime();
-    return seconds * 1000 + nanoseconds / 1e6;
+    // By index: code that is not optimised yet would take the pair apart with an iterator.
+    const time = hrtime();
+    return time[0] * 1000 + time[1] / 1e6;
   },
   wallMs: () => Date.now(),
 };
