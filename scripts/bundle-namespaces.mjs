@@ -1,13 +1,15 @@
 // Makes the objects that stand for modules in a bundle cheaper, since every start makes them all.
 //
 // - `export * as name`: esbuild defines a getter for each export, which may get its value later.
-//   Functions have theirs from the start. As plain properties of a literal the six hundred codecs of
-//   etcd's API cost a start nothing, and each use of one is a call less.
+//   Functions have theirs from the start. They become plain properties of a literal without a
+//   prototype, which V8 makes as one hash table, and not with a hidden class for each of the six hundred
+//   codecs of etcd's API. `name.export` becomes the export itself; esbuild lets no inner name hide that.
 // - `import` of a module of Node's: esbuild copies all its properties for each file that imports it.
 //   One copy does for all.
 
 const NAMESPACE =
   /^var ([\w$]+) = \{\};\n__export\(\1, \{\n((?: {2}[\w$]+: \(\) => [\w$]+,?\n)*)\}\);$/gm;
+const MEMBER = /(?<![\w$.])[\w$]+_exports\d*\.[\w$]+/g;
 const FUNCTION = /^(?:async )?function\*? ([\w$]+)\(/gm;
 
 const COPY = "var __toESM = (mod, isNodeMode, target) => (";
@@ -24,12 +26,15 @@ export function quickNamespaces(code) {
 
 function withPlainProperties(code) {
   const functions = new Set(Array.from(code.matchAll(FUNCTION), ([, name]) => name));
-  return code.replace(NAMESPACE, (_, namespace, lines) => {
+  const values = new Map();
+  const defined = code.replace(NAMESPACE, (_, namespace, lines) => {
     const exported = Array.from(lines.matchAll(/(\S+): \(\) => ([\w$]+)/g));
+    for (const [, name, value] of exported) values.set(`${namespace}.${name}`, value);
     const plain = exported.filter(([, , value]) => functions.has(value));
     const others = exported.filter(([, , value]) => !functions.has(value));
     const properties = plain.map(([, name, value]) => `  ${name}: ${value},\n`).join("");
     const getters = others.map(([getter]) => `  ${getter},\n`).join("");
-    return `var ${namespace} = {\n${properties}}; __export(${namespace}, {\n${getters}});`;
+    return `var ${namespace} = { __proto__: null,\n${properties}}; __export(${namespace}, {\n${getters}});`;
   });
+  return defined.replace(MEMBER, (member) => values.get(member) ?? member);
 }
