@@ -3,6 +3,9 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 
+/** What makes a machine busy. */
+export const BUSY_LOOPS = 8;
+
 /** No loop outlives its user for long, even if that is killed. */
 const LIMIT_MS = 600_000;
 const LOOP = `const end = Date.now() + ${LIMIT_MS}, parent = process.ppid;

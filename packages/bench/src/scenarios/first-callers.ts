@@ -7,10 +7,10 @@
 
 import type { LoadResult, UnaryPlan } from "../load-plan.ts";
 import { runLoad } from "../load-run.ts";
+import { BUSY_LOOPS } from "./busy-loops.ts";
 import { rehearse } from "./rehearsal.ts";
-import type { Figure, Scenario, ScenarioSite } from "./scenario.ts";
+import { type Figure, latencyFigures, type Scenario, type ScenarioSite } from "./scenario.ts";
 
-const BUSY_LOOPS = 8;
 const FIRST_MS = 1000;
 
 function callersScenario(callers: number, busyLoops: number): Scenario {
@@ -56,8 +56,7 @@ async function measure(
 function figures(when: string, load: LoadResult): Figure[] {
   return [
     { name: `${when}, puts`, value: load.perSecond, unit: "/s", better: "more" },
-    { name: `${when}, p50`, value: load.p50Us / 1000, unit: "ms", better: "less" },
-    { name: `${when}, p99`, value: load.p99Us / 1000, unit: "ms", better: "less" },
+    ...latencyFigures(when, load),
   ];
 }
 

@@ -1,133 +1,168 @@
 /**
  * Whole prefixes read again and again beside small requests: how fast they come, what the others
- * notice of it, and what memory it takes. And one list of many keys, with the longest time in which
- * the member answered nobody.
+ * notice of it, and what memory it takes; on one member, and on the leader of three on a busy machine.
+ * And one list of many keys, with the longest time in which the member answered nobody.
  *
- * The readers run in this process, the small requests in processes of their own.
+ * The readers run in this process, puts and gets in processes of their own.
  */
 
-import { etcdserverpb } from "@kvorum/proto";
-import { type MemberProcess, RawClient } from "@kvorum/testkit";
-import type { UnaryOperation, UnaryPlan } from "../load-plan.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { MemberProcess } from "@kvorum/testkit";
+import type { LoadResult, UnaryPlan } from "../load-plan.ts";
 import { runLoadProcess } from "../load-process.ts";
-import { LoadError } from "../load-run.ts";
 import { processUsage } from "../process-usage.ts";
-import type { Figure, Scenario, ScenarioSite } from "./scenario.ts";
+import { BUSY_LOOPS } from "./busy-loops.ts";
+import { startBystanders } from "./bystanders.ts";
+import { type PrefixRead, PrefixReader } from "./prefix-reader.ts";
+import { type Figure, latencyFigures, type Scenario, type ScenarioSite } from "./scenario.ts";
 
 const READERS = 2;
-const VALUE_BYTES = 1000;
 const KEY_BYTES = 24;
 const PREFIX = "large/";
-const SMALL_KEYS = { keyPrefix: "small/", keysCount: 1000 };
-/** Of one large read: only a hang takes so long. */
-const READ_LIMIT_MS = 600_000;
+const SMALL_KEYS = { keyPrefix: "small/", keysCount: 1000, valueBytes: 100 };
 const MB = 1_000_000;
 /** How long small gets go on beside lists of keys. */
 const LIST_MS = 8000;
+/** Of the measured time, for a leader: `--seconds 120` makes ten minutes. */
+const LEADER_TIMES = 5;
+const LEADER_WRITERS = 10;
+const STATUS_LIMIT_MS = 60_000;
 
-function planFor(
-  site: ScenarioSite,
-  member: MemberProcess,
-): Pick<UnaryPlan, "port" | "seed" | "keyPrefix" | "keyBytes" | "valueBytes"> {
-  const port = member.clientPort;
-  return {
-    port,
-    seed: site.options.seed,
-    keyPrefix: PREFIX,
-    keyBytes: KEY_BYTES,
-    valueBytes: VALUE_BYTES,
-  };
-}
-
-async function fill(site: ScenarioSite, member: MemberProcess, keys: Filling): Promise<void> {
-  for (const filling of [keys, { ...SMALL_KEYS, valueBytes: 100 }]) {
-    await runLoadProcess({
-      ...planFor(site, member),
-      ...filling,
-      ...{ kind: "prefill", connections: 4, streams: 4, txnPuts: 100 },
-    });
-  }
-  // Reads come from a store as a restart finds it, not from what was just written.
-  await member.restart();
-}
-
-interface Filling {
+/** What lies under the prefix, and what is read of it. */
+interface Content {
   readonly keysCount: number;
   readonly valueBytes: number;
+  readonly keysOnly: boolean;
 }
 
-/** Reads the whole prefix once; returns the bytes of the answer. */
-async function readAll(client: RawClient, keysCount: number, keysOnly: boolean): Promise<number> {
-  const key = Buffer.from(PREFIX);
-  const rangeEnd = Buffer.from(key);
-  rangeEnd[rangeEnd.length - 1]!++;
-  const request = etcdserverpb.encodeRangeRequest({ key, rangeEnd, keysOnly });
-  const reply = await client.call("/etcdserverpb.KV/Range", request, { timeoutMs: READ_LIMIT_MS });
-  const bytes = reply.body?.length ?? 0;
-  if (reply.status !== 0) throw new LoadError(`a large read failed: ${reply.message}`);
-  const least = keysCount * (keysOnly ? KEY_BYTES : VALUE_BYTES);
-  if (bytes < least) throw new LoadError(`a large read gave ${bytes} bytes, not ${least}`);
-  return bytes;
+interface Target {
+  readonly clientPort: number;
+  readonly pid: number | null;
 }
 
-function besideScenario(megabytes: number): Scenario {
+const manyKeys: Content = { keysCount: 600_000, valueBytes: 10, keysOnly: true };
+
+function values(megabytes: number): Content {
+  const valueBytes = 1000;
+  return { keysCount: (megabytes * MB) / valueBytes, valueBytes, keysOnly: false };
+}
+
+/** Returns the read of all that it has put under the prefix. */
+async function fill(site: ScenarioSite, port: number, content: Content): Promise<PrefixRead> {
+  const { isQuick, seed } = site.options;
+  const { valueBytes, keysOnly } = content;
+  const keysCount = isQuick ? 2000 : content.keysCount;
+  for (const keys of [{ keyPrefix: PREFIX, keysCount, valueBytes }, SMALL_KEYS]) {
+    await runLoadProcess({
+      ...{ kind: "prefill", port, seed, keyBytes: KEY_BYTES, ...keys },
+      ...{ connections: 4, streams: 4, txnPuts: 100 },
+    });
+  }
+  return { prefix: PREFIX, keysOnly, leastBytes: keysCount * (keysOnly ? KEY_BYTES : valueBytes) };
+}
+
+async function filledMember(
+  site: ScenarioSite,
+  content: Content,
+): Promise<{ member: MemberProcess; read: PrefixRead }> {
+  const member = await site.startMember();
+  const read = await fill(site, member.clientPort, content);
+  // Reads come from a store as a restart finds it, not from what was just written.
+  await member.restart();
+  return { member, read };
+}
+
+function warmUpMsOf(site: ScenarioSite): number {
+  return site.options.isQuick ? 50 : 1000;
+}
+
+function smallRequests(
+  site: ScenarioSite,
+  load: Pick<UnaryPlan, "port" | "operation" | "connections" | "durationMs">,
+): Promise<LoadResult> {
+  return runLoadProcess({
+    ...{ kind: "unary", seed: site.options.seed, keyBytes: KEY_BYTES, ...SMALL_KEYS, ...load },
+    ...{ streams: 1, warmUpMs: warmUpMsOf(site), pageKeys: 1, indexing: true },
+  });
+}
+
+/** Large reads and all kinds of small requests at once. */
+async function sideBySide(
+  site: ScenarioSite,
+  target: Target,
+  { read, writers, durationMs }: { read: PrefixRead; writers: number; durationMs: number },
+): Promise<Figure[]> {
+  const port = target.clientPort;
+  const end = new AbortController();
+  const bystanders = await startBystanders(port, end.signal);
+  const small = Promise.all([
+    smallRequests(site, { port, operation: "put", connections: writers, durationMs }),
+    smallRequests(site, { port, operation: "range", connections: 1, durationMs }),
+  ]).finally(() => end.abort());
+  const figures = await Promise.all([
+    readMeanwhile(target, read, end.signal),
+    small.then(([puts, gets]) => [...latencyFigures("put", puts), ...latencyFigures("get", gets)]),
+    bystanders.figures,
+  ]);
+  return figures.flat();
+}
+
+async function readMeanwhile(
+  target: Target,
+  read: PrefixRead,
+  over: AbortSignal,
+): Promise<Figure[]> {
+  let bytes = 0;
+  let residentBytes = 0;
+  const startedMs = performance.now();
+  const readOn = async (): Promise<void> => {
+    const reader = new PrefixReader(target.clientPort);
+    try {
+      while (!over.aborted) {
+        const answerBytes = await reader.read(read);
+        bytes += answerBytes;
+        residentBytes = Math.max(residentBytes, processUsage(target.pid ?? 0)?.residentBytes ?? 0);
+      }
+    } finally {
+      reader.close();
+    }
+  };
+  await Promise.all(Array.from({ length: READERS }, readOn));
+  const seconds = (performance.now() - startedMs) / 1000;
+  return [
+    { name: "read", value: bytes / MB / seconds, unit: "MB/s", better: "more" },
+    { name: "memory", value: residentBytes / MB, unit: "MB", better: "less" },
+  ];
+}
+
+function memberScenario(megabytes: number): Scenario {
   return {
     name: `large reads of ${megabytes} MB`,
     async run(site) {
-      const { isQuick, durationMs } = site.options;
-      const keysCount = isQuick ? 2000 : (megabytes * MB) / VALUE_BYTES;
-      const member = await site.startMember(["--quota-backend-bytes=8000000000"]);
-      await fill(site, member, { keysCount, valueBytes: VALUE_BYTES });
-      const ms = isQuick ? durationMs : Math.max(durationMs, megabytes * 40);
-      const reading = readMeanwhile(member, keysCount);
-      const small = (operation: UnaryOperation) =>
-        runLoadProcess({
-          ...planFor(site, member),
-          ...{ kind: "unary", operation, ...SMALL_KEYS, valueBytes: 100 },
-          ...{ connections: 1, streams: 1, warmUpMs: isQuick ? 50 : 1000, durationMs: ms },
-          ...{ pageKeys: 1, indexing: true },
-        });
-      const puts = await Promise.all([small("put"), small("range")]).finally(() => reading.stop());
-      const { perSecond, residentBytes } = await reading.result;
-      const figures: Figure[] = [
-        { name: "read", value: perSecond / MB, unit: "MB/s", better: "more" },
-        { name: "memory", value: residentBytes / MB, unit: "MB", better: "less" },
-      ];
-      puts.forEach(({ p50Us, p99Us }, i) => {
-        const what = i === 0 ? "put" : "get";
-        figures.push(
-          { name: `${what}, p50`, value: p50Us / 1000, unit: "ms", better: "less" },
-          { name: `${what}, p99`, value: p99Us / 1000, unit: "ms", better: "less" },
-        );
-      });
-      return figures;
+      const { member, read } = await filledMember(site, values(megabytes));
+      const leastMs = site.options.isQuick ? 0 : megabytes * 40;
+      const durationMs = Math.max(site.options.durationMs, leastMs);
+      return await sideBySide(site, member, { read, writers: 1, durationMs });
     },
   };
 }
 
-/** Reads the prefix on some connections until it is stopped. */
-function readMeanwhile(member: MemberProcess, keysCount: number) {
-  let isStopped = false;
-  let bytes = 0;
-  let residentBytes = 0;
-  const startedMs = performance.now();
-  const read = async (): Promise<void> => {
-    const client = await RawClient.connect({ port: member.clientPort });
-    while (!isStopped) {
-      bytes += await readAll(client, keysCount, false);
-      const usage = processUsage(member.pid ?? 0);
-      residentBytes = Math.max(residentBytes, usage?.residentBytes ?? 0);
-    }
-    client.close();
-  };
-  const result = Promise.all(Array.from({ length: READERS }, read)).then(() => ({
-    perSecond: (bytes * 1000) / (performance.now() - startedMs),
-    residentBytes,
-  }));
+function leaderScenario(what: string, content: Content): Scenario {
   return {
-    result,
-    stop: () => {
-      isStopped = true;
+    name: `busy leader, ${what}`,
+    async run(site) {
+      const { isQuick } = site.options;
+      const cluster = await site.startCluster();
+      const read = await fill(site, (await cluster.leader()).place.clientPort, content);
+      const leader = await cluster.leader();
+      const before = await leader.status(STATUS_LIMIT_MS);
+      site.startBusyLoops(isQuick ? 0 : BUSY_LOOPS);
+      const durationMs = site.options.durationMs * (isQuick ? 1 : LEADER_TIMES);
+      const target = { clientPort: leader.place.clientPort, pid: leader.pid };
+      const figures = await sideBySide(site, target, { read, writers: LEADER_WRITERS, durationMs });
+      const after = await (await cluster.leader()).status(STATUS_LIMIT_MS);
+      const elections = after.raftTerm - before.raftTerm;
+      return [...figures, { name: "elections", value: elections, unit: "count", better: "less" }];
     },
   };
 }
@@ -135,31 +170,29 @@ function readMeanwhile(member: MemberProcess, keysCount: number) {
 const listScenario: Scenario = {
   name: "list of 600000 keys",
   async run(site) {
-    const { isQuick, durationMs } = site.options;
-    const keysCount = isQuick ? 2000 : 600_000;
-    const member = await site.startMember();
-    await fill(site, member, { keysCount, valueBytes: 10 });
-    const client = await RawClient.connect({ port: member.clientPort });
-    const warmUpMs = isQuick ? 50 : 1000;
+    const { member, read } = await filledMember(site, manyKeys);
+    const port = member.clientPort;
+    const durationMs = site.options.isQuick ? site.options.durationMs : LIST_MS;
+    const reader = new PrefixReader(port);
     let isOver = false;
-    const gets = runLoadProcess({
-      ...planFor(site, member),
-      ...{ kind: "unary", operation: "range", ...SMALL_KEYS, valueBytes: 100 },
-      ...{ connections: 1, streams: 1, warmUpMs, durationMs: isQuick ? durationMs : LIST_MS },
-      ...{ pageKeys: 1, indexing: true },
+    const gets = smallRequests(site, {
+      port,
+      operation: "range",
+      connections: 1,
+      durationMs,
     }).finally(() => {
       isOver = true;
     });
     // The gets are warm by then, so that the first list counts for them as well.
-    await new Promise((resolve) => setTimeout(resolve, 2 * warmUpMs));
+    await sleep(2 * warmUpMsOf(site));
     const startedMs = performance.now();
     let lists = 0;
     do {
-      await readAll(client, keysCount, true);
+      await reader.read(read);
       lists++;
     } while (!isOver);
     const listMs = (performance.now() - startedMs) / lists;
-    client.close();
+    reader.close();
     const { p99Us, maxUs } = await gets;
     return [
       { name: "list", value: listMs, unit: "ms", better: "less" },
@@ -170,6 +203,8 @@ const listScenario: Scenario = {
 };
 
 export const largeReadScenarios: readonly Scenario[] = [
-  ...[20, 200, 1000].map(besideScenario),
+  ...[20, 200, 1000].map(memberScenario),
   listScenario,
+  leaderScenario("reads of 320 MB", values(320)),
+  leaderScenario("lists of 600000 keys", manyKeys),
 ];

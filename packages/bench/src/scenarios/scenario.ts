@@ -19,6 +19,16 @@ export interface Figure {
   readonly better: "more" | "less";
 }
 
+export function latencyFigures(
+  what: string,
+  { p50Us, p99Us }: { readonly p50Us: number; readonly p99Us: number },
+): Figure[] {
+  return [
+    { name: `${what}, p50`, value: p50Us / 1000, unit: "ms", better: "less" },
+    { name: `${what}, p99`, value: p99Us / 1000, unit: "ms", better: "less" },
+  ];
+}
+
 export interface Scenario {
   /** Chosen by `--case`; names of the same kind start alike. */
   readonly name: string;

@@ -1,0 +1,82 @@
+/** The thread of bystanders.ts: begins with a port, says when it is at work, and ends with figures. */
+
+import { once } from "node:events";
+import { get, type IncomingMessage } from "node:http";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parentPort, workerData } from "node:worker_threads";
+import { etcdserverpb } from "@kvorum/proto";
+import { RawClient, RawConnection } from "@kvorum/testkit";
+import { LatencyHistogram } from "../latency-histogram.ts";
+import { LoadError } from "../load-run.ts";
+import { type Figure, latencyFigures } from "./scenario.ts";
+
+const PAUSE_MS = 20;
+/** Only a hang takes so long. */
+const LIMIT_MS = 60_000;
+
+/** From a put until another connection has its event, again and again until `over`. */
+async function watchMeanwhile(port: number, over: AbortSignal): Promise<Figure[]> {
+  const key = Buffer.from("watched");
+  const writer = await RawClient.connect({ port });
+  const watcher = await RawConnection.connect({ port });
+  const responses = new EventTarget();
+  const nextResponse = () => once(responses, "response", { signal: AbortSignal.timeout(LIMIT_MS) });
+  const histogram = new LatencyHistogram();
+  let failure: string | null = null;
+  try {
+    const stream = watcher.open(watcher.template("/etcdserverpb.Watch/Watch"), {
+      message: () => responses.dispatchEvent(new Event("response")),
+      ended: (status, message) => {
+        failure = `the watch ended with ${status}: ${message}`;
+        responses.dispatchEvent(new Event("response"));
+      },
+    });
+    watcher.send(stream, etcdserverpb.encodeWatchRequest({ createRequest: { key } }), {
+      endStream: false,
+    });
+    await nextResponse();
+    do {
+      const startMs = performance.now();
+      await Promise.all([
+        nextResponse().then(() => histogram.record((performance.now() - startMs) * 1000)),
+        writer.invoke("KV/Put", { key, value: key }, { timeoutMs: LIMIT_MS }),
+      ]);
+      await sleep(PAUSE_MS);
+      if (failure !== null) throw new LoadError(failure);
+    } while (!over.aborted);
+  } finally {
+    writer.close();
+    watcher.destroy();
+  }
+  return latencyFigures("watch", {
+    p50Us: histogram.percentileUs(0.5),
+    p99Us: histogram.percentileUs(0.99),
+  });
+}
+
+/** Asks for `/livez` until `over`, on a new connection each time as a kubelet does. */
+async function probeMeanwhile(port: number, over: AbortSignal): Promise<Figure[]> {
+  let longestMs = 0;
+  do {
+    const startMs = performance.now();
+    const signal = AbortSignal.timeout(LIMIT_MS);
+    const request = get({ host: "127.0.0.1", port, path: "/livez", agent: false, signal });
+    const [answer] = (await once(request, "response")) as [IncomingMessage];
+    await once(answer.resume(), "end");
+    // Old releases of etcd do not have the path; that they say so shows life as well.
+    if (answer.statusCode !== 200 && answer.statusCode !== 404) {
+      throw new LoadError(`/livez answers ${answer.statusCode}`);
+    }
+    longestMs = Math.max(longestMs, performance.now() - startMs);
+    await sleep(5 * PAUSE_MS);
+  } while (!over.aborted);
+  return [{ name: "longest /livez", value: longestMs, unit: "ms", better: "less" }];
+}
+
+const end = new AbortController();
+parentPort!.once("message", () => end.abort());
+const working = [watchMeanwhile, probeMeanwhile].map((work) =>
+  work(workerData as number, end.signal),
+);
+parentPort!.postMessage(null);
+parentPort!.postMessage((await Promise.all(working)).flat());
