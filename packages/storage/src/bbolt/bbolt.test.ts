@@ -77,6 +77,23 @@ test("what BboltWriter writes, BboltReader reads, with any page size", async () 
   }
 });
 
+test("the branches of a large tree are written among its leaves, and the tree is whole", async () => {
+  // One pair in a leaf, and two or three children in a branch.
+  for (const [count, keyBytes] of [
+    [512, 300],
+    [513, 400],
+    [2100, 400],
+  ] as const) {
+    const key = pairs(count, () => 300).map(
+      ([name, value]) => [name.padEnd(keyBytes), value] as const,
+    );
+    const file = await write({ key }, 1024);
+    assert.deepEqual(read(file), expected({ key }));
+    assert.equal(validate(file).freePagesCount, 0);
+    assert.equal(new BboltReader(file).treePage(2 + 512, false).isLeaf, false);
+  }
+});
+
 test("inline, paged, branched and overflowing buckets come out in the right form", async () => {
   const content: Content = {
     inline: pairs(9, () => 80),

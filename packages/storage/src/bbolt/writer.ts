@@ -1,13 +1,13 @@
 /**
  * Writes a bbolt file in one pass from sorted pairs (docs/spec/disk-format.md 5.7), the form in
  * which a Go member and the Go tools take a database. Pages are packed full and leave in the order
- * of their ids; only the separators of each level stay in memory. The meta pages come last, so a
+ * of their ids; only the last separators of each level stay in memory. The meta pages come last, so a
  * file whose writing was interrupted is not one.
  *
  * No freelist is stored, as etcd does on Linux: nothing is free.
  */
 
-import { assert, compareBytes, concatBytes } from "@kvorum/base";
+import { assert, compareBytes } from "@kvorum/base";
 import type { OpenFile } from "../file-system.ts";
 import {
   BUCKET_ELEMENT,
@@ -23,7 +23,9 @@ import {
 } from "./page.ts";
 
 const TXID = 2;
-const OUTPUT_BYTES = 1 << 20;
+const OUTPUT_BYTES = 256 << 10;
+/** Pages of one level that wait for their parents: those of a large tree are not all left to its end. */
+const WAITING_CHILDREN = 512;
 
 interface Element {
   readonly key: Uint8Array;
@@ -42,13 +44,13 @@ export class BboltWriter {
   readonly #pageBytes: number;
   #nextId = 2;
   /** Complete pages that wait to be written, from `#outputId` on. */
-  #output: Uint8Array[] = [];
+  #output = new Uint8Array(OUTPUT_BYTES);
   #outputBytes = 0;
   #outputId = 2;
   #unsyncedBytes = 0;
   readonly #roots: Element[] = [];
   #name: Uint8Array | null = null;
-  #tree: LeafLevel | null = null;
+  #tree: Tree | null = null;
 
   /** @param options.file - empty and writable. */
   constructor(options: { file: OpenFile; pageBytes?: number }) {
@@ -60,21 +62,21 @@ export class BboltWriter {
   beginBucket(name: Uint8Array): void {
     assert(this.#tree === null, "a bucket begins inside another");
     this.#name = name;
-    this.#tree = new LeafLevel();
+    this.#tree = new Tree();
   }
 
   /**
    * Keys of a bucket must ascend. The bytes are copied before the call returns or kept unchanged.
    */
   add(key: Uint8Array, value: Uint8Array): void {
-    this.#addElement(this.#tree!, { key: key.slice(), value: value.slice(), flags: 0 });
+    this.#addElement(this.#tree!, { key: key.slice(), value, flags: 0 });
   }
 
   endBucket(): void {
     const tree = this.#tree!;
     const { elements } = tree;
     let value: Uint8Array;
-    if (tree.children.length === 0 && tree.bytes <= this.#pageBytes / 4) {
+    if (tree.levels.length === 0 && tree.bytes <= this.#pageBytes / 4) {
       // An inline bucket has a page image without an id behind its header.
       value = new Uint8Array(BUCKET_HEADER_BYTES + tree.bytes);
       writeLeaf(value, { at: BUCKET_HEADER_BYTES, id: 0, overflow: 0, elements });
@@ -104,7 +106,7 @@ export class BboltWriter {
   /** Writes the root and the meta pages and syncs the file. Resolves with its length. */
   async finish(): Promise<number> {
     assert(this.#tree === null, "the file ends inside a bucket");
-    const root = new LeafLevel();
+    const root = new Tree();
     for (const element of this.#roots.sort((a, b) => compareBytes(a.key, b.key))) {
       this.#addElement(root, element);
     }
@@ -124,7 +126,7 @@ export class BboltWriter {
     return this.#nextId * this.#pageBytes;
   }
 
-  #addElement(tree: LeafLevel, element: Element): void {
+  #addElement(tree: Tree, element: Element): void {
     const { key } = element;
     assert(key.length > 0 && key.length <= MAX_KEY_BYTES, `a key of ${key.length} bytes`);
     assert(
@@ -135,27 +137,39 @@ export class BboltWriter {
     const bytes = ELEMENT_BYTES + key.length + element.value.length;
     const isFull = tree.bytes + bytes > this.#pageBytes || tree.elements.length >= MAX_PAGE_COUNT;
     if (isFull && tree.elements.length > 0) this.#writeLeafPage(tree);
-    tree.elements.push(element);
+    tree.elements.push({ key, value: tree.keep(element.value), flags: element.flags });
     tree.bytes += bytes;
   }
 
-  #writeLeafPage(tree: LeafLevel): void {
+  #writeLeafPage(tree: Tree): void {
     const { id, page, overflow } = this.#allocate(tree.bytes);
     writeLeaf(page, { at: 0, id, overflow, elements: tree.elements });
-    tree.children.push({ key: tree.elements[0]?.key ?? new Uint8Array(0), id });
+    const key = tree.elements[0]?.key ?? new Uint8Array(0);
     tree.elements = [];
     tree.bytes = PAGE_HEADER_BYTES;
-    this.#emit(page);
+    this.#addChild(tree, 0, { key, id });
+  }
+
+  #addChild(tree: Tree, height: number, child: Child): void {
+    const level = (tree.levels[height] ??= []);
+    if (level.push(child) % WAITING_CHILDREN !== 0) return;
+    const groups = this.#groups(level);
+    // The last one may not be full.
+    tree.levels[height] = groups.pop()!;
+    for (const group of groups) this.#addChild(tree, height + 1, this.#writeBranchPage(group));
   }
 
   /** Writes what is left of the leaves and the levels above; returns the id of the root. */
-  #finishTree(tree: LeafLevel): number {
-    if (tree.elements.length > 0 || tree.children.length === 0) this.#writeLeafPage(tree);
-    let level = tree.children;
-    while (level.length > 1) {
-      level = this.#groups(level).map((children) => this.#writeBranchPage(children));
+  #finishTree(tree: Tree): number {
+    if (tree.elements.length > 0 || tree.levels.length === 0) this.#writeLeafPage(tree);
+    for (let height = 0; ; height++) {
+      const level = tree.levels[height]!;
+      // A level with parents has kept two pages at least.
+      if (level.length === 1) return level[0]!.id;
+      for (const group of this.#groups(level)) {
+        this.#addChild(tree, height + 1, this.#writeBranchPage(group));
+      }
     }
-    return level[0]!.id;
   }
 
   /** Packs children into pages, two at least in each. */
@@ -200,39 +214,48 @@ export class BboltWriter {
       page.set(key, data);
       data += key.length;
     });
-    this.#emit(page);
     return { key: children[0]!.key, id };
   }
 
+  /** An empty page, to be filled before the next one is asked for. */
   #allocate(bytes: number): { id: number; page: Uint8Array; overflow: number } {
     const slots = Math.ceil(bytes / this.#pageBytes);
+    const length = slots * this.#pageBytes;
+    if (this.#outputBytes + length > this.#output.length) this.#flush();
+    if (length > this.#output.length) this.#output = new Uint8Array(length);
+    const page = this.#output.subarray(this.#outputBytes, this.#outputBytes + length).fill(0);
+    this.#outputBytes += length;
     const id = this.#nextId;
     this.#nextId += slots;
-    return { id, page: new Uint8Array(slots * this.#pageBytes), overflow: slots - 1 };
-  }
-
-  #emit(page: Uint8Array): void {
-    this.#output.push(page);
-    this.#outputBytes += page.length;
-    if (this.#outputBytes >= OUTPUT_BYTES) this.#flush();
+    return { id, page, overflow: slots - 1 };
   }
 
   #flush(): void {
-    if (this.#output.length === 0) return;
-    this.#file.write(this.#outputId * this.#pageBytes, concatBytes(this.#output));
+    if (this.#outputBytes === 0) return;
+    this.#file.write(this.#outputId * this.#pageBytes, this.#output, this.#outputBytes);
     this.#unsyncedBytes += this.#outputBytes;
     this.#outputId = this.#nextId;
-    this.#output = [];
     this.#outputBytes = 0;
   }
 }
 
-/** The leaves of one tree: the page that is being filled, and those already written. */
-class LeafLevel {
+/** The leaf that is being filled, and the written pages without a parent, from the leaves upwards. */
+class Tree {
   elements: Element[] = [];
   bytes = PAGE_HEADER_BYTES;
   lastKey: Uint8Array | null = null;
-  readonly children: Child[] = [];
+  readonly levels: Child[][] = [];
+  /** One memory for the values of leaf after leaf: one for each would keep the garbage collector busy. */
+  #values = new Uint8Array(0);
+
+  /** A copy of the next element's value, until its leaf is written. */
+  keep(value: Uint8Array): Uint8Array {
+    const end = this.bytes + value.length;
+    // Earlier values stay where they are.
+    if (end > this.#values.length) this.#values = new Uint8Array(2 * end);
+    this.#values.set(value, this.bytes);
+    return this.#values.subarray(this.bytes, end);
+  }
 }
 
 function writeLeaf(
