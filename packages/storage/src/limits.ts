@@ -73,3 +73,11 @@ export const SNAPSHOT_FILE_BYTES = 512 << 20;
  * cannot.
  */
 export const SPARE_DISK_BYTES = 16 << 20;
+
+/**
+ * From this length on a removed file gives its room back in the thread pool: the system takes up to half
+ * a second for each gigabyte. Only where the disk has as much free and this margin, since whoever removes
+ * a file on a full disk counts on its room at once.
+ */
+export const FREED_ASIDE_FROM_BYTES = 8 << 20;
+export const FREED_ASIDE_MARGIN_BYTES = 4 * WAL_SEGMENT_BYTES;

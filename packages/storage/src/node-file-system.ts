@@ -7,6 +7,7 @@ import { dirname } from "node:path";
 import { tryLock, unlock } from "fs-native-extensions";
 import { StorageError, type StorageErrorCode, systemCodeOf } from "./errors.ts";
 import type { FileStatus, FileSystem, OpenFile } from "./file-system.ts";
+import { FREED_ASIDE_FROM_BYTES, FREED_ASIDE_MARGIN_BYTES } from "./limits.ts";
 
 function failure(
   code: StorageErrorCode,
@@ -21,6 +22,47 @@ function failure(
     code = "unusable";
   }
   return new StorageError(code, { action, path, cause });
+}
+
+function freeBytesOf(directory: string): number {
+  try {
+    const { blocks, bfree, bavail, bsize } = fs.statfsSync(directory);
+    // Some file systems do not tell: they have no blocks at all.
+    if (blocks === 0) return Number.POSITIVE_INFINITY;
+    // What file systems keep back is there for root.
+    return (process.getuid?.() === 0 ? bfree : bavail) * bsize;
+  } catch {
+    return Number.POSITIVE_INFINITY;
+  }
+}
+
+/** The system frees a removed file within the call that closes it last. */
+function closeFile(descriptor: number, path: string): void {
+  if (!isFreedAside(descriptor, path)) fs.closeSync(descriptor);
+  // An error could only tell of lost writes, to a file that is gone.
+  else fs.close(descriptor, () => {});
+}
+
+function isFreedAside(descriptor: number, path: string): boolean {
+  try {
+    const { nlink, size } = fs.fstatSync(descriptor);
+    if (nlink > 0 || size < FREED_ASIDE_FROM_BYTES) return false;
+    return freeBytesOf(dirname(path)) >= size + FREED_ASIDE_MARGIN_BYTES;
+  } catch {
+    return false;
+  }
+}
+
+/** Keeps a large file from being freed by its removal; null for anything else, or what cannot be opened. */
+function holdIfLarge(path: string): number | null {
+  try {
+    const stats = fs.lstatSync(path, { throwIfNoEntry: false });
+    return stats?.isFile() === true && stats.size >= FREED_ASIDE_FROM_BYTES
+      ? fs.openSync(path, "r")
+      : null;
+  } catch {
+    return null;
+  }
 }
 
 class NodeFile implements OpenFile {
@@ -138,7 +180,7 @@ class NodeFile implements OpenFile {
     const descriptor = this.#descriptor;
     this.#descriptor = -1;
     try {
-      fs.closeSync(descriptor);
+      closeFile(descriptor, this.path);
     } catch (error) {
       throw failure("write-failed", "close", this.path, error);
     }
@@ -208,8 +250,13 @@ export class NodeFileSystem implements FileSystem {
   }
 
   remove(path: string): void {
+    const held = holdIfLarge(path);
     try {
-      fs.rmSync(path, { force: true });
+      try {
+        fs.rmSync(path, { force: true });
+      } finally {
+        if (held !== null) closeFile(held, path);
+      }
     } catch (error) {
       throw failure("write-failed", "remove", path, error);
     }
@@ -224,15 +271,7 @@ export class NodeFileSystem implements FileSystem {
   }
 
   freeBytes(directory: string): number {
-    try {
-      const { blocks, bfree, bavail, bsize } = fs.statfsSync(directory);
-      // Some file systems do not tell: they have no blocks at all.
-      if (blocks === 0) return Number.POSITIVE_INFINITY;
-      // What file systems keep back is there for root.
-      return (process.getuid?.() === 0 ? bfree : bavail) * bsize;
-    } catch {
-      return Number.POSITIVE_INFINITY;
-    }
+    return freeBytesOf(directory);
   }
 
   syncDirectory(path: string): void {

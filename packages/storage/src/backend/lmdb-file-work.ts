@@ -100,13 +100,16 @@ export class LmdbFileWork {
     const { files, lifetime } = store;
     const path = files.nextCopyPath();
     let engine: LmdbEngine | null = null;
+    let oldFile: OpenFile | null = null;
     try {
       await store.records.engine.copyCompact(path);
       await files.sync(path);
       await store.returned();
       engine = store.openOther(path);
+      oldFile = store.holdFile();
       files.takeName(path);
     } catch (error) {
+      oldFile?.close();
       await engine?.close();
       files.removeCopy(path);
       throw engineFailure("copy", files.path, error);
@@ -117,10 +120,11 @@ export class LmdbFileWork {
       // After a crash the name may stand for either file, so neither can take another commit.
       const failure = engineFailure("put a copy in the place of", files.path, error);
       lifetime.fail(failure);
+      oldFile.close();
       await engine.close();
       throw failure;
     }
-    store.switchTo(engine);
+    store.switchTo(engine, oldFile);
   }
 
   /** Makes the file at `path` the store's, and forgets what was not committed. */
@@ -128,9 +132,15 @@ export class LmdbFileWork {
     const store = this.#store;
     store.lifetime.assertUsable();
     const engine = store.openOther(path);
-    store.files.takeName(path);
-    store.files.syncNames();
-    store.switchTo(engine);
+    const oldFile = store.holdFile();
+    try {
+      store.files.takeName(path);
+      store.files.syncNames();
+    } catch (error) {
+      oldFile.close();
+      throw error;
+    }
+    store.switchTo(engine, oldFile);
     this.#commits.startAnew();
   }
 

@@ -3,6 +3,7 @@
  * it by that name, and how another file takes its place.
  */
 
+import type { OpenFile } from "../file-system.ts";
 import type { BackendView, LentFile } from "./backend-port.ts";
 import { engineFailure } from "./engine-failure.ts";
 import { LmdbEngine } from "./lmdb-engine.ts";
@@ -87,15 +88,26 @@ export class OpenLmdbStore {
     return new LmdbEngine({ path, isSynced: this.isSynced });
   }
 
-  /** Reads and writes go to `engine` from now on; open views stay with the old one. */
-  switchTo(engine: LmdbEngine): void {
+  /** For `switchTo`, before another file takes the name. */
+  holdFile(): OpenFile {
+    return this.files.fileSystem.open(this.files.path, "read");
+  }
+
+  /**
+   * Reads and writes go to `engine` from now on; open views stay with the old one.
+   * @param oldFile - closed behind the old engine, which would otherwise free gigabytes on this thread
+   */
+  switchTo(engine: LmdbEngine, oldFile: OpenFile): void {
     const old = this.records;
     this.records = new LmdbRecords(engine, this.files.path);
     this.#sizes = null;
     old.whenUnread(() => {
-      old.engine.close().catch((error: unknown) => {
-        this.lifetime.fail(engineFailure("close the old file of", this.files.path, error));
-      });
+      old.engine
+        .close()
+        .finally(() => oldFile.close())
+        .catch((error: unknown) => {
+          this.lifetime.fail(engineFailure("close the old file of", this.files.path, error));
+        });
     });
   }
 }
