@@ -16,6 +16,7 @@ import { type Backend, LmdbBackend, MemoryBackend } from "@kvorum/storage";
 import { type ReadSizes, Store } from "@kvorum/store";
 import { SlicedJobs } from "../upkeep/sliced-jobs.ts";
 import { LargeReads } from "./large-reads.ts";
+import { WINDOW_PIECES } from "./limits.ts";
 import { ReadBudget } from "./read-budget.ts";
 import type { RecordReaders } from "./record-readers.ts";
 import { SlicedReaders } from "./sliced-readers.ts";
@@ -169,7 +170,7 @@ function onDisk(context: TestContext, limitBytes?: number): SiteOnDisk {
   };
   const time = { nowMs: 0 };
   const clock = { monotonicMs: () => time.nowMs, wallMs: () => 0 };
-  const readers = new ThreadReaders({ fallback, maxThreads: 1, clock });
+  const readers = new ThreadReaders({ fallback, maxThreads: 1, clock, timers: wakefulTimers });
   const site = siteOn(backend, readers, limitBytes);
   const startThread = async (): Promise<void> => {
     for (let before = -1; before < slicedCount; ) {
@@ -232,6 +233,28 @@ for (const [name, open] of Object.entries(kinds)) {
     }
   });
 }
+
+test("a thread that keeps up with a quick client gives it one window of pieces in a turn", async (context) => {
+  const site = onDisk(context, 3 << 20);
+  await fill(site, 3000, 3000);
+  await site.startThread();
+  const call = new Call();
+  const respondPart = call.respondPart.bind(call);
+  call.respondPart = (part) => {
+    // The reader has time to make the next piece meanwhile.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 5);
+    return respondPart(part);
+  };
+  const ended = site.read(call);
+  while (call.isOpen) {
+    const before = call.received.length;
+    await new Promise((resolve) => setImmediate(resolve));
+    const limit = before === 0 ? (3 << 20) / site.store.readSizes.pieceBytes : WINDOW_PIECES;
+    // The first turn has what was kept until the length was known; head and tail are parts too.
+    assert.ok(call.received.length - before <= limit + 1, `${call.received.length - before} parts`);
+  }
+  assert.equal(await ended, null);
+});
 
 test("a thread starts for short reads only when they come thick and fast", async (context) => {
   const site = onDisk(context);

@@ -28,6 +28,7 @@ export const readerThreadUrl: URL = new URL(THREAD_FILE, import.meta.url);
 export function threadReaders(ports: { clock: Clock; timers: Timers }): RecordReaders {
   return new ThreadReaders({
     clock: ports.clock,
+    timers: ports.timers,
     fallback: new SlicedReaders(ports),
     maxThreads: Math.min(READER_THREADS, Math.max(1, availableParallelism() - 1)),
   });
@@ -39,13 +40,20 @@ export class ThreadReaders implements RecordReaders {
   readonly #maxThreads: number;
   readonly #threads: ReaderThread[] = [];
   readonly #clock: Clock;
+  readonly #timers: Timers;
   /** What the fallback has read in the second that began then. */
   #lateBytes = 0;
   #lateSinceMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
   /** @param options.fallback - reads where no thread can, or not soon enough. */
-  constructor(options: { fallback: RecordReaders; maxThreads: number; clock: Clock }) {
+  constructor(options: {
+    fallback: RecordReaders;
+    maxThreads: number;
+    clock: Clock;
+    timers: Timers;
+  }) {
+    this.#timers = options.timers;
     this.#clock = options.clock;
     this.#fallback = options.fallback;
     this.#maxThreads = options.maxThreads;
@@ -92,7 +100,7 @@ export class ThreadReaders implements RecordReaders {
 
   #startThread(): ReaderThread {
     const threads = this.#threads;
-    const thread = new ReaderThread(() => threads.splice(threads.indexOf(thread), 1));
+    const thread = new ReaderThread(this.#timers, () => threads.splice(threads.indexOf(thread), 1));
     threads.push(thread);
     return thread;
   }
@@ -127,12 +135,19 @@ class ReaderThread {
   readonly #readings = new Map<number, OpenReading>();
   readonly #chunks = new MemberChunks();
   readonly #exited: Promise<void>;
+  /**
+   * Taken once in a turn. Node hands over up to a thousand messages in one go, those that come meanwhile
+   * too, and each piece that is sent makes the reader bring another.
+   */
+  readonly #inbox: FromReader[] = [];
   #nextId = 1;
 
-  constructor(ended: () => void) {
+  constructor(timers: Timers, ended: () => void) {
     const worker = this.#worker;
     let failure = new Error("a reader thread has ended");
-    worker.on("message", (message: FromReader) => this.#receive(message));
+    worker.on("message", (message: FromReader) => {
+      if (this.#inbox.push(message) === 1) timers.soon(this.#takeInbox);
+    });
     worker.on("error", (error) => {
       failure = error;
     });
@@ -197,6 +212,10 @@ class ReaderThread {
   #tell(message: ToReader, transferred: ArrayBuffer[] = []): void {
     this.#worker.postMessage(message, transferred);
   }
+
+  readonly #takeInbox = (): void => {
+    for (const message of this.#inbox.splice(0)) this.#receive(message);
+  };
 
   #receive(message: FromReader): void {
     if (message.kind === "ready") {
