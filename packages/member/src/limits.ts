@@ -108,8 +108,11 @@ export const CLEANING_PAUSE_MS = 10;
 /** Above this measured time of an fsync, in milliseconds, it moves to the thread pool. */
 export const SYNC_INLINE_LIMIT_MS = 2;
 
+/** It stays there for so many milliseconds after one has held the loop too long: such come in series. */
+export const SYNC_ASIDE_MS = 1000;
+
 /** Milliseconds that nothing may hold the event loop for. */
-const MAX_HOLD_MS = 10;
+export const MAX_HOLD_MS = 10;
 
 assert(
   FORWARDED_WAIT_MS <= REQUEST_TIMEOUT_BASE_MS,

@@ -9,7 +9,7 @@
  *
  * The fsync runs on this thread while the disk is fast, because the trip through the thread pool
  * costs more than the wait; on a slow disk it runs in the pool, so that ticks and clients are
- * served meanwhile (`SYNC_INLINE_LIMIT_MS`).
+ * served meanwhile (sync-place.ts).
  *
  * A snapshot of the leader comes with its store ready (`takeSnapshot`) and takes three steps: its
  * record goes into the log, the log is synced, and only then, when nothing is left to apply, the store
@@ -31,7 +31,6 @@ import {
 } from "@kvorum/raft";
 import type { Wal } from "@kvorum/storage";
 import type { ArrivedStore, StoreReplacement } from "../disk/store-replacement.ts";
-import { SYNC_INLINE_LIMIT_MS } from "../limits.ts";
 import { type ApplyEvents, ApplyQueue, type ApplyQueueOptions } from "./apply-queue.ts";
 import type { EntryTimes } from "./entry-times.ts";
 import type { PendingRequests } from "./pending-requests.ts";
@@ -39,9 +38,7 @@ import { RaftInbox } from "./raft-inbox.ts";
 import type { ReadIndexes } from "./read-indexes.ts";
 import { refusalOf, refusedIds } from "./refused-proposals.ts";
 import { StorageReports } from "./storage-reports.ts";
-
-/** Weight of the newest measurement in the running mean. */
-const SYNC_MEAN_WEIGHT = 0.05;
+import { SyncPlace } from "./sync-place.ts";
 
 export interface EffectLoopEvents extends ApplyEvents {
   /** Raft's view of the leader changed. */
@@ -97,6 +94,7 @@ export class EffectLoop {
   readonly #queue: RaftInbox;
   readonly #applying: ApplyQueue;
   readonly #storageReports = new StorageReports();
+  readonly #syncPlace: SyncPlace;
   #turn: TimerHandle | null = null;
   /** Responses that rest on entries which are in the WAL's buffer but not yet on disk. */
   #awaitingSync: raftpb.Message[] = [];
@@ -111,7 +109,6 @@ export class EffectLoop {
   #isSyncing = false;
   #isRunning = false;
   #hasStopped = false;
-  #meanSyncMs = 0;
   #lastHardState: raftpb.HardState;
   #leaderId = 0n;
   #committedIndex: number;
@@ -128,6 +125,7 @@ export class EffectLoop {
     this.#applying = new ApplyQueue({ ...options, run: (turn) => this.run(turn) });
     this.#readIndexes = options.readIndexes;
     this.#clock = options.clock;
+    this.#syncPlace = new SyncPlace(options.clock);
     this.#timers = options.timers;
     this.#replacement = options.replacement;
     this.#entryTimes = options.entryTimes ?? null;
@@ -408,7 +406,7 @@ export class EffectLoop {
     }
     const awaiting = this.#takeAwaiting();
     const synced = this.#entryTimes?.syncing();
-    if (this.#meanSyncMs <= SYNC_INLINE_LIMIT_MS && !this.#wal.isCutDue) {
+    if (this.#syncPlace.isInline && !this.#wal.isCutDue) {
       this.#wal.sync();
       synced?.(this.#clock.monotonicMs());
       this.#measure(true);
@@ -441,7 +439,7 @@ export class EffectLoop {
 
   #measure(isInline: boolean): void {
     const durationMs = this.#wal.lastSyncMs;
-    this.#meanSyncMs += SYNC_MEAN_WEIGHT * (durationMs - this.#meanSyncMs);
+    this.#syncPlace.measured(durationMs, isInline);
     this.#events.walSynced(durationMs, isInline);
   }
 

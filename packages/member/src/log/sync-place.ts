@@ -1,0 +1,29 @@
+/** Where the log is synced: on the member's thread, or in the pool. docs/decisions/0004. */
+
+import type { Clock } from "@kvorum/base";
+import { MAX_HOLD_MS, SYNC_ASIDE_MS, SYNC_INLINE_LIMIT_MS } from "../limits.ts";
+
+/** Weight of the newest measurement in the running mean. */
+const MEAN_WEIGHT = 0.05;
+
+export class SyncPlace {
+  /** The next sync may run on the member's thread. */
+  isInline = true;
+  readonly #clock: Clock;
+  #meanMs = 0;
+  #asideUntilMs: number | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  measured(durationMs: number, wasInline: boolean): void {
+    this.#meanMs += MEAN_WEIGHT * (durationMs - this.#meanMs);
+    if (wasInline && durationMs > MAX_HOLD_MS) {
+      this.#asideUntilMs = this.#clock.monotonicMs() + SYNC_ASIDE_MS;
+    } else if (this.#asideUntilMs !== null && this.#clock.monotonicMs() >= this.#asideUntilMs) {
+      this.#asideUntilMs = null;
+    }
+    this.isInline = this.#asideUntilMs === null && this.#meanMs <= SYNC_INLINE_LIMIT_MS;
+  }
+}
