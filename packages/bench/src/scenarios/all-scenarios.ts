@@ -2,9 +2,11 @@
 
 import { clientLibrariesScenario } from "./client-libraries.ts";
 import { callerScenarios } from "./first-callers.ts";
+import { growthScenario } from "./growth.ts";
 import { grpcProxyScenario } from "./grpc-proxy.ts";
 import { kubernetesMixScenario } from "./kubernetes-mix.ts";
 import { largeReadScenarios } from "./large-reads.ts";
+import { longWorkScenario } from "./long-work.ts";
 import type { Scenario } from "./scenario.ts";
 import { startScenario } from "./start.ts";
 import { tlsStormScenario } from "./tls-storm.ts";
@@ -15,6 +17,8 @@ export const allScenarios: readonly Scenario[] = [
   grpcProxyScenario,
   clientLibrariesScenario,
   ...largeReadScenarios,
+  longWorkScenario,
+  growthScenario,
   tlsStormScenario,
   kubernetesMixScenario,
 ];

@@ -20,7 +20,7 @@ export async function compareScenarios(
   const { servers, scenarios, rounds, log } = options;
   const measurements: ScenarioMeasurement[] = [];
   for (const scenario of scenarios) {
-    for (let round = 0; round < rounds; round++) {
+    for (let round = 0; round < (scenario.runsOnce === true ? 1 : rounds); round++) {
       for (const command of round % 2 === 0 ? servers : [...servers].reverse()) {
         const site = new ScenarioSite({ ...options, command });
         try {

@@ -13,7 +13,7 @@ import { runLoadProcess } from "../load-process.ts";
 import { processUsage } from "../process-usage.ts";
 import { BUSY_LOOPS } from "./busy-loops.ts";
 import { startBystanders } from "./bystanders.ts";
-import { type PrefixRead, PrefixReader } from "./prefix-reader.ts";
+import { CountingClient, type PrefixRead } from "./counting-client.ts";
 import { type Figure, latencyFigures, type Scenario, type ScenarioSite } from "./scenario.ts";
 
 const READERS = 2;
@@ -116,7 +116,7 @@ async function readMeanwhile(
   let residentBytes = 0;
   const startedMs = performance.now();
   const readOn = async (): Promise<void> => {
-    const reader = new PrefixReader(target.clientPort);
+    const reader = new CountingClient(target.clientPort);
     try {
       while (!over.aborted) {
         const answerBytes = await reader.read(read);
@@ -173,7 +173,7 @@ const listScenario: Scenario = {
     const { member, read } = await filledMember(site, manyKeys);
     const port = member.clientPort;
     const durationMs = site.options.isQuick ? site.options.durationMs : LIST_MS;
-    const reader = new PrefixReader(port);
+    const reader = new CountingClient(port);
     let isOver = false;
     const gets = smallRequests(site, {
       port,

@@ -32,6 +32,8 @@ export function latencyFigures(
 export interface Scenario {
   /** Chosen by `--case`; names of the same kind start alike. */
   readonly name: string;
+  /** It takes minutes, and its figures vary little: one round, however many the others have. */
+  readonly runsOnce?: boolean;
   /** @throws LoadError on a wrong answer, which fails the whole comparison. */
   run(site: ScenarioSite): Promise<readonly Figure[]>;
 }

@@ -1,9 +1,9 @@
 /**
- * Reads whole prefixes with Node's own HTTP/2 client, and counts the bytes of the answers instead of
+ * Asks for large answers with Node's own HTTP/2 client, and counts their bytes instead of
  * keeping them: a client that puts hundreds of megabytes together is slower than either server.
  */
 
-import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from "node:http2";
+import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2";
 import { etcdserverpb } from "@kvorum/proto";
 import { LoadError } from "../load-run.ts";
 
@@ -20,7 +20,14 @@ export interface PrefixRead {
   readonly leastBytes: number;
 }
 
-export class PrefixReader {
+export function prefixRange(prefix: string): { key: Buffer; rangeEnd: Buffer } {
+  const key = Buffer.from(prefix);
+  const rangeEnd = Buffer.from(key);
+  rangeEnd[rangeEnd.length - 1]!++;
+  return { key, rangeEnd };
+}
+
+export class CountingClient {
   readonly #session: ClientHttp2Session;
 
   constructor(port: number) {
@@ -35,18 +42,20 @@ export class PrefixReader {
 
   /** Resolves with the bytes of the answer. @throws LoadError */
   read({ prefix, keysOnly, leastBytes }: PrefixRead): Promise<number> {
-    const key = Buffer.from(prefix);
-    const rangeEnd = Buffer.from(key);
-    rangeEnd[rangeEnd.length - 1]!++;
-    const request = etcdserverpb.encodeRangeRequest({ key, rangeEnd, keysOnly });
+    const request = etcdserverpb.encodeRangeRequest({ ...prefixRange(prefix), keysOnly });
+    return this.call("KV/Range", request, leastBytes);
+  }
+
+  /** The same for any method. A watch, which has no end, is left after `leastBytes`. */
+  call(method: string, request: Uint8Array, leastBytes = 0): Promise<number> {
+    const isEndless = method === "Watch/Watch";
     const head = Buffer.alloc(MESSAGE_PREFIX_BYTES);
     head.writeUInt32BE(request.length, 1);
     return new Promise((resolve, reject) => {
-      const fail = (reason: string): void =>
-        reject(new LoadError(`a large read failed: ${reason}`));
+      const fail = (reason: string): void => reject(new LoadError(`${method} failed: ${reason}`));
       const stream = this.#session.request({
         ":method": "POST",
-        ":path": "/etcdserverpb.KV/Range",
+        ":path": `/etcdserverpb.${method}`,
         "content-type": "application/grpc",
         te: "trailers",
       });
@@ -56,6 +65,9 @@ export class PrefixReader {
       stream.on("trailers", (trailers) => Object.assign(fields, trailers));
       stream.on("data", (chunk: Buffer) => {
         bytes += chunk.length;
+        if (!isEndless || bytes < leastBytes) return;
+        resolve(bytes);
+        stream.close(constants.NGHTTP2_CANCEL);
       });
       stream.on("error", (error: Error) => fail(error.message));
       stream.on("close", () => {
@@ -64,7 +76,8 @@ export class PrefixReader {
         else resolve(bytes);
       });
       stream.setTimeout(SILENCE_LIMIT_MS, () => fail("no answer"));
-      stream.end(Buffer.concat([head, request]));
+      stream.write(Buffer.concat([head, request]));
+      if (!isEndless) stream.end();
     });
   }
 
