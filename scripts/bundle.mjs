@@ -3,8 +3,8 @@
 // there are then, for the etcd command and its like:
 //
 // - etcd.cjs: what node runs; it starts the bundle (scripts/bundle-start.cjs)
-// - etcd.code.cjs: the bundle, made from the compiled packages
-// - etcd.code.places: where a line of the bundle stood in the sources: log lines and stack
+// - etcd.code.cjs: the bundle, made from the compiled packages (and scripts/bundle-shrink.mjs)
+// - etcd.code.places: where the code of the bundle stood in the sources: log lines and stack
 //   traces then name those (scripts/bundle-places.cjs)
 // - etcd.<build>.<V8>.cache: compiled functions, made by the first start of a user who may write here
 //
@@ -14,14 +14,14 @@
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
-import { createRequire, SourceMap } from "node:module";
-import { join, resolve } from "node:path";
+import { createRequire } from "node:module";
+import { join, relative, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { bundledPackages, quickAddons } from "./bundle-addons.mjs";
 import { lateBuiltins } from "./bundle-builtins.mjs";
 import { bundleLibraries, libraryNames } from "./bundle-libraries.mjs";
-import { quickNamespaces } from "./bundle-namespaces.mjs";
+import { shrink } from "./bundle-shrink.mjs";
 
 const root = fileURLToPath(new URL("..", import.meta.url));
 const target = join(root, "dist");
@@ -30,13 +30,24 @@ const unknownBuild = "0".repeat(16);
 const head = `(function (exports, require, module, __filename, __dirname) { // build ${unknownBuild}
 // After a change by hand remove the .cache files beside this one.
 const bundleUrl = require("node:url").pathToFileURL(__filename).href;
-`;
+${readFileSync(join(root, "scripts", "bundle-places.cjs"), "utf8")}`;
 const launcher = createRequire(import.meta.url)("../bin/launch.cjs");
 const commands = [...launcher.commands, ...launcher.tools];
+/**
+ * Modules that few starts load, by `import()`. Each has its own copy of what it imports, so neither side
+ * may ask `instanceof` of the other's objects. Left in the command's bundle, they would make every start
+ * read their code, and esbuild would turn all constants that they share with it into variables.
+ */
+const lateParts = {
+  "etcd-discovery": "etcd/dist/discovery/discover.js",
+  "etcd-http-proxy": "etcd/dist/http-proxy/run-proxy.js",
+  "etcd-proxy": "etcd/dist/proxy/run-proxy.js",
+};
 /** Bundles for others: what runs on threads of its own, and what only some commands of etcdctl need. */
 const parts = {
   "reader-thread": "member/dist/reads/reader-thread.js",
   "etcdutl-functions": "etcdutl/dist/index.js",
+  ...lateParts,
 };
 
 /**
@@ -46,6 +57,12 @@ const parts = {
 const separateParts = {
   name: "separate-parts",
   setup(build) {
+    build.onResolve({ filter: /^\./ }, ({ path, resolveDir, kind }) => {
+      if (kind !== "dynamic-import") return null;
+      const wanted = relative(join(root, "packages"), join(resolveDir, path));
+      const name = Object.keys(lateParts).find((one) => lateParts[one] === wanted);
+      return name === undefined ? null : { path: `./${name}.cjs`, external: true };
+    });
     const functions = { path: "./etcdutl-functions.cjs", external: true };
     build.onResolve({ filter: /^@kvorum\/etcdutl$/ }, () => functions);
     build.onResolve({ filter: /^\.\/run\.js$/ }, ({ importer }) =>
@@ -79,31 +96,6 @@ function outsidePackages() {
   return [...names];
 }
 
-/**
- * The names of the sources as a line of JSON, the first of them empty. Then, for each line of the
- * bundle, the number of the source it came from and the line there, 16 bits each; 0, 0 for none.
- */
-function places(map) {
-  const sourceMap = new SourceMap(map);
-  const numbers = new Map();
-  const lines = [];
-  const bundleLinesCount = map.mappings.split(";").length;
-  for (let line = 0; line < bundleLinesCount; line++) {
-    // A search finds the last place at or before the column: ask behind the end of the line.
-    const entry = sourceMap.findEntry(line, 1_000_000);
-    const isOfLine = entry.generatedLine === line && entry.originalSource !== undefined;
-    if (!isOfLine) {
-      lines.push(0, 0);
-      continue;
-    }
-    const source = resolve(target, entry.originalSource).slice(root.length);
-    if (!numbers.has(source)) numbers.set(source, numbers.size + 1);
-    lines.push(numbers.get(source), entry.originalLine + 1);
-  }
-  const sources = JSON.stringify(["", ...numbers.keys()]);
-  return Buffer.concat([Buffer.from(`${sources}\n`), Buffer.from(Uint16Array.from(lines).buffer)]);
-}
-
 if (isStale()) {
   const { outputFiles } = await build({
     absWorkingDir: root,
@@ -125,8 +117,6 @@ if (isStale()) {
     // Code that comes from a cache can require, but not import.
     supported: { "dynamic-import": false },
     plugins: [separateParts, quickAddons, lateBuiltins],
-    banner: { js: head + readFileSync(join(root, "scripts", "bundle-places.cjs"), "utf8") },
-    footer: { js: "})" },
     sourcemap: "external",
     sourcesContent: false,
     write: false,
@@ -137,15 +127,17 @@ if (isStale()) {
   const starter = ["bundle-cache.cjs", "bundle-start.cjs"]
     .map((name) => readFileSync(join(root, "scripts", name), "utf8"))
     .join("\n");
-  for (const { path, text: output } of outputFiles) {
-    if (path.endsWith(".map")) {
-      writeFileSync(path.replace(/cjs\.map$/, "places"), places(JSON.parse(output)));
-    } else {
-      const text = quickNamespaces(output);
-      const build = createHash("sha256").update(text).digest("hex").slice(0, unknownBuild.length);
-      writeFileSync(path, text.replace(unknownBuild, build));
-      // Last of all, since it stands for the whole in the comparison of times.
-      writeFileSync(path.replace(/\.code\.cjs$/, ".cjs"), starter);
-    }
-  }
+  const outputs = new Map(outputFiles.map(({ path, text }) => [path, text]));
+  const write = async (path) => {
+    const { text, places } = await shrink({
+      ...{ code: outputs.get(path), map: outputs.get(`${path}.map`), head },
+      nameOf: (source) => resolve(target, source).slice(root.length),
+    });
+    const build = createHash("sha256").update(text).digest("hex").slice(0, unknownBuild.length);
+    writeFileSync(path, `${text.replace(unknownBuild, build)}})\n`);
+    writeFileSync(path.replace(/cjs$/, "places"), places);
+    // Last of all, since it stands for the whole in the comparison of times.
+    writeFileSync(path.replace(/\.code\.cjs$/, ".cjs"), starter);
+  };
+  await Promise.all([...outputs.keys()].filter((path) => path.endsWith(".cjs")).map(write));
 }

@@ -11,6 +11,7 @@ import {
   Client,
   ClientError,
   type Credentials,
+  cluster,
   DEFAULT_MAX_REQUEST_BYTES,
   DEFAULT_MAX_RESPONSE_BYTES,
   type Endpoint,
@@ -403,7 +404,6 @@ function showSettings(call: CommandCall): void {
  * @throws CommandError
  */
 export async function clusterEndpoints(session: Session): Promise<readonly string[]> {
-  const { cluster } = await import("@kvorum/client");
   try {
     const client = await session.client();
     const answer = await client.unary(

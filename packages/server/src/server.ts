@@ -51,7 +51,7 @@ import { CallLog } from "./services/slow-calls.ts";
 import { shutDown } from "./shutdown.ts";
 import { PANIC_EXIT_CODE, StartRefused } from "./start-refused.ts";
 import { createTls, type MemberTls, type TlsPorts, TlsRefused } from "./tls/create-tls.ts";
-import type { RequestTracing } from "./tracing/request-tracing.ts";
+import { RequestTracing } from "./tracing/request-tracing.ts";
 import { V2Api } from "./v2/v2-api.ts";
 
 /** A request may be that much larger on the wire than the log entry it becomes. */
@@ -197,7 +197,7 @@ async function serve(
   const grpc = new GrpcMetrics(registry, { extensive: config.extensiveMetrics });
   registerProcessMetrics(registry);
   const ended = failureReport();
-  const tracing = await openTracing(config, logger, ports, { names, metrics });
+  const tracing = openTracing(config, logger, ports, { names, metrics });
   const opened = await openMember(config, logger, ports, {
     ...{ metrics, bootstrap, tls, tokens, names, tracing, report: ended.report },
   });
@@ -298,15 +298,20 @@ async function serve(
   }
 }
 
-async function openTracing(
+function openTracing(
   { tracing: settings }: ServerConfig,
   logger: Logger,
   ports: Ports,
   { names, metrics }: { readonly names: AddressBook; readonly metrics: ServerMetrics },
-): Promise<RequestTracing | null> {
+): RequestTracing | null {
   if (settings === null) return null;
-  const { RequestTracing: Tracing } = await import("./tracing/request-tracing.ts");
-  return new Tracing({ ...ports, settings, names, logger, dropped: metrics.traceSpansDropped });
+  return new RequestTracing({
+    ...ports,
+    settings,
+    names,
+    logger,
+    dropped: metrics.traceSpansDropped,
+  });
 }
 
 function failureReport(): { failure: Promise<unknown>; report: (error: unknown) => void } {

@@ -2,6 +2,7 @@
 
 import { readFileSync } from "node:fs";
 import { defaultAuthorities } from "@kvorum/base/system";
+import { findEndpoints } from "@kvorum/client";
 import type { Terminal } from "@kvorum/command-line";
 import { ExitCode, Failure, keyFailure, plainFailure } from "./failures.ts";
 import { ClusterError, DeadlineError, HttpClient } from "./http-client.ts";
@@ -114,7 +115,6 @@ async function discovered(
   const suffix = terminal.env["ETCDCTL_DISCOVERY_SRV_NAME"] ?? "";
   const mayBePlain =
     options.flag("insecure-discovery") || Boolean(terminal.env["ETCDCTL_INSECURE_DISCOVERY"]);
-  const { findEndpoints } = await import("@kvorum/client");
   const { endpoints, errors } = await findEndpoints(domain, { suffix });
   if (errors.length === 2) {
     throw plainFailure(`dns lookup errors: ${errors[0]} and ${errors[1]}`);
