@@ -19,6 +19,7 @@ import { listenErrorText } from "./process/listen-error.ts";
 import { applyNiceness } from "./process/priority.ts";
 import { standardStreams } from "./process/standard-streams.ts";
 import { processSurroundings } from "./process/surroundings.ts";
+import { shortenSlicesWhenBusy } from "./process/time-slice.ts";
 
 /** What a Go program ends with that is the first process of a container and has no handler yet. */
 const FIRST_PROCESS_EXIT_CODE = 2;
@@ -51,6 +52,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     for (const signal of stopSignals) process.on(signal, endEarly);
   }
   applyNiceness(config.niceness, log);
+  if (config.niceness !== 0) shortenSlicesWhenBusy(log);
   // A bug that nobody caught. Nothing that runs on would be to be trusted; the log says why.
   process.on("uncaughtException", (error) => {
     // The logger's own stack trace is of this handler.

@@ -14,6 +14,7 @@ export { parseServerUrl } from "./config/server-url.ts";
 export { NodeExchange } from "./http/node-exchange.ts";
 export { ClientListener } from "./listeners/client-listener.ts";
 export { registerProcessMetrics } from "./metrics/process-metrics.ts";
+export { shortenTimeSlice } from "./process/c-library.ts";
 export { createPprof } from "./profiling/pprof.ts";
 export { type RunningServer, startServer } from "./server.ts";
 export type { Ports } from "./server-ports.ts";

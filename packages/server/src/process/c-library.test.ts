@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { connect, createServer, type Server } from "node:net";
+import { getPriority, release } from "node:os";
 import { test } from "node:test";
-import { bindSharedPort, SystemCallError } from "./c-library.ts";
+import { bindSharedPort, SystemCallError, shortenTimeSlice } from "./c-library.ts";
 
 const skip = process.platform === "linux" ? false : "only Linux has these calls";
 
@@ -41,4 +42,13 @@ for (const host of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
 test("bindSharedPort() names what it could not bind", { skip }, () => {
   assert.throws(() => bindSharedPort({ host: "192.0.2.1", port: 1 }), SystemCallError);
   assert.throws(() => bindSharedPort({ host: "localhost", port: 1 }), /localhost is no address/);
+});
+
+test("shortenTimeSlice() only shortens, and keeps the priority", { skip }, () => {
+  const hasSlices = release().localeCompare("6.12", "en", { numeric: true }) >= 0;
+  const priority = getPriority();
+  assert.equal(shortenTimeSlice(500_000), hasSlices);
+  assert.equal(shortenTimeSlice(600_000), false);
+  assert.equal(shortenTimeSlice(400_000), hasSlices);
+  assert.equal(getPriority(), priority);
 });

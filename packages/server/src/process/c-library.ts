@@ -1,4 +1,4 @@
-/** Calls of the C library that Node has no way to: locked memory, and ports that several share. */
+/** Calls of the C library that Node has no way to: locked memory, time slices, shared ports. */
 
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -56,6 +56,35 @@ export function lockMappedFile(path: string): void {
     count++;
   }
   if (count === 0) throw new SystemCallError(`mlock: ${path} is not mapped`);
+}
+
+/** Numbers of sched_setattr and sched_getattr, for which glibc has functions since 2.41 only. */
+const SCHEDULER_CALLS: { readonly [architecture: string]: { set: number; get: number } } = {
+  x64: { set: 314, get: 315 },
+  arm64: { set: 274, get: 275 },
+};
+/** struct sched_attr: its first size, and where two fields lie. */
+const SCHED_ATTR = { bytes: 48, policy: 4, runtime: 24 };
+const SCHED_OTHER = 0;
+
+/**
+ * Of this thread, and those that it starts later. False where the slice is no longer already, the kernel
+ * has no such setting (it tells of 0), or the thread is under another policy. @throws SystemCallError
+ */
+export function shortenTimeSlice(sliceNs: number): boolean {
+  const numbers = SCHEDULER_CALLS[process.arch];
+  if (numbers === undefined) return false;
+  const library = new Library("sched_setattr");
+  const call = library.call("long syscall(long, long, void *, long, long)");
+  const attributes = Buffer.alloc(SCHED_ATTR.bytes);
+  if (call(numbers.get, 0, attributes, attributes.length, 0) !== 0) {
+    throw library.failure("sched_getattr");
+  }
+  if (attributes.readUInt32LE(SCHED_ATTR.policy) !== SCHED_OTHER) return false;
+  if (attributes.readBigUInt64LE(SCHED_ATTR.runtime) <= sliceNs) return false;
+  attributes.writeBigUInt64LE(BigInt(sliceNs), SCHED_ATTR.runtime);
+  if (call(numbers.set, 0, attributes, 0, 0) !== 0) throw library.failure("sched_setattr");
+  return true;
 }
 
 const AF_INET = 2;

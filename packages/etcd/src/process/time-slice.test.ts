@@ -1,0 +1,51 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeTime } from "@kvorum/base/testing";
+import { type SchedulerPorts, shortenSlicesWhenBusy } from "./time-slice.ts";
+
+function watched(usage: { ranMs: number; waitedMs: number }, ports: Partial<SchedulerPorts> = {}) {
+  const time = new FakeTime();
+  const asked: number[] = [];
+  const logged: string[] = [];
+  shortenSlicesWhenBusy(
+    { info: (message) => logged.push(message) },
+    {
+      timers: time,
+      niceness: () => -10,
+      read: (name) =>
+        name === "status" ? "Seccomp:\t0\n" : `${usage.ranMs * 1e6} ${usage.waitedMs * 1e6} 7\n`,
+      shorten: (sliceNs) => asked.push(sliceNs) > 0,
+      ...ports,
+    },
+  );
+  return { time, asked, logged };
+}
+
+const BUSY = { ranMs: 100, waitedMs: 400 };
+
+test("slices get shorter once, when the member has lately waited longer than it has run", () => {
+  const usage = { ranMs: 9000, waitedMs: 500 };
+  const { time, asked } = watched(usage);
+  usage.waitedMs += 10;
+  time.advance(2000);
+  assert.deepEqual(asked, []);
+  usage.ranMs += 100;
+  usage.waitedMs += 200;
+  time.advance(2000);
+  assert.deepEqual(asked, [700_000]);
+  assert.equal(time.waitingCount, 0);
+});
+
+test("slices stay without a raised priority, under a seccomp filter, and without /proc", () => {
+  const filtered = { read: (name: string) => (name === "status" ? "Seccomp:\t2\n" : "1 9e9 1") };
+  assert.equal(watched(BUSY).asked.length, 1);
+  for (const ports of [{ niceness: () => 0 }, filtered, { read: () => null }]) {
+    const { time, asked } = watched(BUSY, ports);
+    assert.deepEqual([asked, time.waitingCount], [[], 0]);
+  }
+});
+
+test("a refusal of shorter slices is logged, and the member goes on", () => {
+  const { logged } = watched(BUSY, { shorten: () => assert.fail("operation not permitted") });
+  assert.deepEqual(logged, ["the time slice of the process stays as it is"]);
+});
