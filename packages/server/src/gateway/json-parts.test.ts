@@ -111,3 +111,24 @@ test("a long value comes in pieces, wherever its message is cut", () => {
   const cuts = [1, 300_000, 600_000, 1_000_007, 1_000_060, 1_500_000];
   assert.equal(inParts(RangeResponse, range, cuts), protoToJson(RangeResponse, range));
 });
+
+test("a long range in a transaction becomes text as it comes, wherever it is cut", () => {
+  const seed = 11;
+  const random = new SeededRandom(seed);
+  const kvs = Array.from({ length: 40 }, (_, i) => ({
+    ...{ key: Buffer.from(`key ${i}`), value: Buffer.alloc(i === 30 ? 70_000 : 2000, i) },
+    ...{ version: i, lease: 9n },
+  }));
+  const range = { responseRange: { header: { revision: 4 }, kvs, more: true, count: 41 } };
+  const nested = { responseTxn: { header: {}, responses: [range] } };
+  const responses = [range, { responseRange: {} }, nested];
+  const message = etcdserverpb.encodeTxnResponse({ header: {}, succeeded: true, responses });
+  const early = [...new JsonParts(TxnResponse).add(message.subarray(0, 10_000))].join("");
+  assert.ok(early.length > 10_000);
+  const whole = protoToJson(TxnResponse, message);
+  for (let round = 0; round < 40; round++) {
+    const cuts = Array.from({ length: random.below(12) }, () => random.below(message.length));
+    const text = inParts(TxnResponse, message, [round, message.length - round, ...cuts]);
+    assert.ok(text === whole, `seed ${seed}, round ${round}`);
+  }
+});

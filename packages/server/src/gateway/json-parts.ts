@@ -35,6 +35,8 @@ export class JsonParts {
   #restBytes = 0;
   /** The length of that field, as far as it is known. */
   #awaitedBytes = 0;
+  /** A long message in this one whose end has not come yet, such as a range in a transaction. */
+  #inner: { readonly json: JsonParts; awaitedBytes: number } | null = null;
   /** Fields that are no lists of messages or bytes and that stand behind what is written. */
   readonly #single: Uint8Array[] = [];
   /** Position in the declaration of the next field to write. */
@@ -52,7 +54,7 @@ export class JsonParts {
    * part must stay as it is until then.
    */
   *add(part: Uint8Array): Generator<string, void> {
-    const bytes = this.#withRest(part);
+    const bytes = this.#withRest(yield* this.#addToInner(part));
     if (bytes === null) return;
     let start = 0;
     let writtenTo = 0;
@@ -66,17 +68,45 @@ export class JsonParts {
       writtenTo = start;
       yield this.#take();
     }
-    this.#keepRest(bytes.slice(start));
+    const innerStart = this.#beginInner(bytes, start);
+    this.#keepRest(innerStart === null ? bytes.slice(start) : EMPTY_BYTES);
     if (this.#text !== "") yield this.#take();
+    if (innerStart !== null) yield* this.#addToInner(bytes.subarray(innerStart));
   }
 
   /** The text behind the last part. */
   *end(): Generator<string, void> {
-    assert(this.#restBytes === 0, "a message ends inside a field");
+    assert(this.#restBytes === 0 && this.#inner === null, "a message ends inside a field");
     this.#closeList();
     this.#writeSingle(this.#descriptor.fields.length);
     this.#text += "}";
     yield this.#take();
+  }
+
+  /** Where the content of the unfinished field at `start` begins; null where it is no long message. */
+  #beginInner(bytes: Uint8Array, start: number): number | null {
+    const head = headAt(bytes, start);
+    if (head === null || head.end - head.content <= PIECE_BYTES) return null;
+    const position = this.#positionOf(head.number);
+    const field = this.#descriptor.fields[position];
+    if (field?.type !== "message") return null;
+    this.#lead(position);
+    this.#inner = { json: new JsonParts(field.message!()), awaitedBytes: head.end - head.content };
+    return head.content;
+  }
+
+  /** Returns what lies behind the inner message. */
+  *#addToInner(part: Uint8Array): Generator<string, Uint8Array> {
+    const inner = this.#inner;
+    if (inner === null) return part;
+    const own = part.subarray(0, inner.awaitedBytes);
+    inner.awaitedBytes -= own.length;
+    yield* inner.json.add(own);
+    if (inner.awaitedBytes === 0) {
+      this.#inner = null;
+      yield* inner.json.end();
+    }
+    return part.subarray(own.length);
   }
 
   /** The part behind what is left of those before; null while the end of a long field is awaited. */
