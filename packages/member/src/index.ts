@@ -30,6 +30,7 @@ export {
 export { peerServices } from "./peer-services.ts";
 export type { AppendStatistics, AppendTraffic } from "./peers/append-statistics.ts";
 export { openCommitThread } from "./reads/commit-thread.ts";
+export type { LargeReadCaller } from "./reads/large-read.ts";
 export type { LargeReads } from "./reads/large-reads.ts";
 export { SlicedReaders } from "./reads/sliced-readers.ts";
 export { threadReaders } from "./reads/thread-readers.ts";

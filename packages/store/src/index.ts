@@ -120,6 +120,7 @@ export { LargeRange, type LargeRangeSink } from "./reads/large-range.ts";
 export type { RecordForm, RecordList, RecordSource } from "./reads/record-list.ts";
 export { RecordPieces } from "./reads/record-pieces.ts";
 export type { HistoryEvent, HistoryReader, RevisionEvents, RevisionSink } from "./seams.ts";
+export type { AnswerSegment, TxnOutline } from "./steps/txn-outline.ts";
 export { type InstalledSnapshot, Store, type StoreOptions } from "./store.ts";
 export { type EventParts, encodeEventField, fragmentEvents } from "./watch/event-encoding.ts";
 export {

@@ -61,3 +61,9 @@ export const MEASURE_SLICE_RECORDS = 500;
 
 /** Bytes of values that stay in memory while records are sorted by them; others are read again. */
 export const KEPT_VALUES_BYTES = 32 * 1024 * 1024;
+
+/**
+ * Ranges of one transaction that become large reads; each takes a read transaction of the backend.
+ * Further ones, which only nesting or a raised --max-txn-ops allows, are read into memory.
+ */
+export const OUTLINE_GAPS = 128;

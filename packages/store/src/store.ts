@@ -39,6 +39,7 @@ import { TxnRunner } from "./mvcc/txn.ts";
 import type { ReadSizes } from "./read-limits.ts";
 import { LargeRange } from "./reads/large-range.ts";
 import type { HistoryReader } from "./seams.ts";
+import { outlineTxn, type TxnOutline } from "./steps/txn-outline.ts";
 import {
   beginTxn,
   hasLargePart,
@@ -363,19 +364,36 @@ export class Store {
   /** The same as `txnReadOnly`, in steps between which the store may go on. Keeps the request. */
   *largeTxnReadOnly(request: etcdserverpb.TxnRequest): Generator<void, Answer> {
     const { revision } = this.#mvcc;
+    const body = yield* this.#readInSteps(
+      runTxnInSteps(this.#txnParts, request, revision),
+      () => 0,
+    );
+    return { revision, body };
+  }
+
+  /** The same, but ranges that may be long are left to the caller, as large ranges. */
+  *outlineTxnReadOnly(request: etcdserverpb.TxnRequest): Generator<void, TxnOutline> {
+    const steps = outlineTxn(this.#txnParts, request, this.#mvcc.revision);
+    return yield* this.#readInSteps(steps, ({ ranges }) => ranges.length);
+  }
+
+  /** Keeps compactions away from the steps of a transaction, and counts it. */
+  *#readInSteps<Result>(
+    steps: Generator<void, Result>,
+    operationsLeft: (result: Result) => number,
+  ): Generator<void, Result> {
     const release = this.#mvcc.holdRevisions();
     const { counters } = this;
     let operations = 0;
     try {
-      const steps = runTxnInSteps(this.#txnParts, request, revision);
       for (;;) {
         // Others count theirs between the steps.
         operations -= counters.operationsTotal;
         const step = steps.next();
         operations += counters.operationsTotal;
         if (step.done === true) {
-          if (operations > 1) counters.txnsTotal++;
-          return { revision, body: step.value };
+          if (operations + operationsLeft(step.value) > 1) counters.txnsTotal++;
+          return step.value;
         }
         yield;
       }

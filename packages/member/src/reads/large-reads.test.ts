@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { crc32c } from "@kvorum/base";
+import { crc32c, SeededRandom } from "@kvorum/base";
 import { systemClock, wakefulTimers } from "@kvorum/base/system";
 import { FakeTime } from "@kvorum/base/testing";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
@@ -384,4 +384,127 @@ test("revisions that cannot be read fail at once", async () => {
   await fill(site, 10, 10);
   const error = await site.read(new Call(), { revision: 1_000_000 });
   assert.equal((error as RequestError).code, "FutureRev");
+});
+
+// Transactions ---------------------------------------------------------------------------------
+
+type TxnFields = Parameters<typeof etcdserverpb.encodeTxnRequest>[0];
+
+const ALL_KEYS = { key: Buffer.from("k"), rangeEnd: Buffer.from("l") };
+const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
+
+function askTxn(site: Site, fields: TxnFields, call: Call, checkAgain = (): void => {}) {
+  const request = etcdserverpb.decodeTxnRequest(etcdserverpb.encodeTxnRequest(fields));
+  const asked = {
+    call,
+    ends: [] as unknown[],
+    revision: 0,
+    answerNow: () => Buffer.concat([HEADER, site.store.txnReadOnly(request).body]),
+  };
+  const header = (revision: number): Uint8Array => {
+    asked.revision = revision;
+    return HEADER;
+  };
+  site.reads.answerTxn(request, { call, header, checkAgain, ended: (end) => asked.ends.push(end) });
+  return asked;
+}
+
+function randomTxn(random: SeededRandom, depth = 0): TxnFields {
+  const sometimes = (limit: number): number => (random.below(3) === 0 ? random.below(limit) : 0);
+  const range = () => ({
+    key: Buffer.from(`k${random.below(30)}`),
+    rangeEnd: Buffer.from(["", "k3", "l", "\0"][random.below(4)]!),
+    ...{ limit: sometimes(20), sortOrder: sometimes(3), sortTarget: sometimes(5) },
+    ...{ keysOnly: sometimes(2) > 0, countOnly: sometimes(2) > 0, minModRevision: sometimes(200) },
+  });
+  const ops = () =>
+    Array.from({ length: random.below(5) }, () =>
+      depth < 2 && random.below(4) === 0
+        ? { requestTxn: randomTxn(random, depth + 1) }
+        : { requestRange: range() },
+    );
+  const compare = [{ ...ALL_KEYS, result: random.below(4), version: 0n }];
+  return { compare, success: ops(), failure: ops() };
+}
+
+test("transactions answer as the store did at their revision, whatever happens meanwhile", async () => {
+  for (let seed = 1; seed <= 150; seed++) {
+    const random = new SeededRandom(seed);
+    const readers = new SlicedReaders({ clock: systemClock, timers: wakefulTimers });
+    const sizes = { pieceBytes: 256, sliceKeys: 16, smallKeys: 4 };
+    const site = siteOn(new MemoryBackend(), readers, 1000 << random.below(7), sizes);
+    await fill(site, 60, 40);
+    const all = [1, 2, 3].map(() => askTxn(site, randomTxn(random), new Call(random.below(900))));
+    const expected = new Map<number, Buffer[]>();
+    const note = () =>
+      expected.set(
+        site.store.revision,
+        all.map((one) => one.answerNow()),
+      );
+    const canceled = new Set<Call>();
+    note();
+    for (let turn = 0; all.some(({ call }) => call.isOpen); turn++) {
+      assert.ok(turn < 10_000, `seed ${seed}: no end`);
+      const { call } = all[random.below(all.length)]!;
+      const event = turn < 60 ? random.below(60) : 60;
+      if (event < 8) {
+        site.put(`k${random.below(70)}`, `turn ${turn}`);
+        if (event < 3) site.compact(site.store.revision);
+        note();
+      } else if (event < 10) site.jobs.abortAll(new RequestError("Stopped"));
+      else if (event === 10 && call.isOpen) {
+        canceled.add(call);
+        call.cancel();
+      } else call.drain(random.below(2000));
+      await nextTurn();
+    }
+    for (const [i, { call, ends, revision }] of all.entries()) {
+      assert.deepEqual(ends, canceled.has(call) ? [] : [null], `seed ${seed}`);
+      if (canceled.has(call)) continue;
+      assert.deepEqual(Buffer.concat(call.received), expected.get(revision)![i], `seed ${seed}`);
+    }
+    assert.deepEqual([site.budget.usedBytes, site.budget.waitingCount], [0, 0], `seed ${seed}`);
+  }
+});
+
+test("transactions with answers far beyond the budget wait for it, and stay within it", async (context) => {
+  const limitBytes = 3 << 20;
+  const site = onDisk(context, limitBytes);
+  await fill(site, 3000, 3000);
+  await site.startThread();
+  const success = [{ requestRange: ALL_KEYS }, { requestRange: { ...ALL_KEYS, sortOrder: 2 } }];
+  const all = [1, 2, 3].map(() => askTxn(site, { success }, new Call(1)));
+  let mostWaiting = 0;
+  while (all.some(({ ends }) => ends.length === 0)) {
+    mostWaiting = Math.max(mostWaiting, site.budget.waitingCount);
+    assert.ok(site.budget.usedBytes <= limitBytes);
+    for (const { call } of all) call.drain(400_000);
+    await nextTurn();
+  }
+  assert.equal(mostWaiting, 2);
+  for (const { call, answerNow } of all)
+    assert.ok(Buffer.concat(call.received).equals(answerNow()));
+  assert.equal(site.budget.usedBytes, 0);
+});
+
+test("a transaction sends nothing when its permission, its revision or the member is gone", async () => {
+  const site = await filledOnMemory();
+  site.compact(10);
+  const success = [{ requestRange: ALL_KEYS }, { requestRange: ALL_KEYS }];
+  const stopped = askTxn(site, { success }, new Call());
+  site.reads.failAll(new RequestError("Stopped"));
+  const refused = askTxn(site, { success }, new Call(), () => {
+    throw new RequestError("AuthOldRevision");
+  });
+  const old = askTxn(
+    site,
+    { success: [{ requestRange: { ...ALL_KEYS, revision: 5 } }] },
+    new Call(),
+  );
+  const all = [stopped, refused, old];
+  while (all.some(({ ends }) => ends.length === 0)) await nextTurn();
+  const codes = all.flatMap(({ ends }) => ends.map((error) => (error as RequestError).code));
+  assert.deepEqual(codes, ["Stopped", "AuthOldRevision", "Compacted"]);
+  for (const { call } of all) assert.equal(call.announcedBytes, -1);
+  assert.equal(site.budget.usedBytes, 0);
 });

@@ -5,9 +5,9 @@
  */
 
 import type { GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/http2";
+import type { LargeReadCaller } from "@kvorum/member";
 import { etcdserverpb, GrpcStatus, int64Size, RequestError, Writer } from "@kvorum/proto";
 import {
-  type Answer,
   checkDeleteRange,
   checkRange,
   checkTxn,
@@ -52,7 +52,8 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       if (caller !== null) store.auth.checkRange(caller, request);
       const answer = store.smallRange(request);
       if (answer === null) {
-        answerLargeRange(member, request, call, ended);
+        const kept = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() };
+        member.reads.answer(kept, largeCaller(member, call, ended));
         return;
       }
       call.respondJoined(headers.field(answer.revision, member.appliedTerm), answer.body);
@@ -121,9 +122,6 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     },
   );
 
-  const respond = (call: UnaryCall, { revision, body }: Answer): void =>
-    call.respondJoined(headers.field(revision, member.appliedTerm), body);
-
   /** @param bytes - those of the request; both are valid only during the call */
   const answerTxn = (
     request: etcdserverpb.TxnRequest,
@@ -134,20 +132,10 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     if (caller !== null) store.auth.checkTxn(caller, request);
     const small = store.smallTxnReadOnly(request);
     if (small !== null) {
-      respond(call, small);
+      call.respondJoined(headers.field(small.revision, member.appliedTerm), small.body);
       return;
     }
-    const { revision: authRevision } = store.auth;
-    const cancel = runSliced(
-      store.largeTxnReadOnly(etcdserverpb.decodeTxnRequest(bytes.slice())),
-      (answer) => {
-        // What was granted when the request came may be taken back by now.
-        if (caller === null || store.auth.revision === authRevision) respond(call, answer);
-        else failCall(member, call, new RequestError("AuthOldRevision"));
-      },
-      (error) => failCall(member, call, error),
-    );
-    call.onCancel(cancel);
+    member.reads.answerTxn(etcdserverpb.decodeTxnRequest(bytes.slice()), largeCaller(member, call));
   };
 
   unary(routes, member, `${service}/Txn`, etcdserverpb.decodeTxnRequest, (request, call, bytes) => {
@@ -203,18 +191,16 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
   });
 }
 
-/** Copies what it needs of the request. */
-function answerLargeRange(
+/** A call whose permissions were just checked, as a large read sees it. */
+function largeCaller(
   member: ServedMember,
-  request: etcdserverpb.RangeRequest,
   call: UnaryCall,
-  ended: (isSuccess: boolean) => void,
-): void {
+  ended?: (isSuccess: boolean) => void,
+): LargeReadCaller {
   const { auth } = member.store;
   const { revision: authRevision } = auth;
   const isGranted = member.callers.of(call) !== null;
-  const kept = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() };
-  member.reads.answer(kept, {
+  return {
     call,
     header: (revision) => member.headers.field(revision, member.appliedTerm),
     checkAgain: () => {
@@ -227,9 +213,9 @@ function answerLargeRange(
         member.logger.error("failed to read a large range", { error: String(error) });
         call.fail(GrpcStatus.Internal, "internal error");
       }
-      ended(error === null);
+      ended?.(error === null);
     },
-  });
+  };
 }
 
 /**

@@ -20,7 +20,7 @@ export interface ServedMember {
   readonly clientRequests: ClientRequests;
   readonly timing: RequestTiming;
   /** For ranges that `store.smallRange` refuses. */
-  readonly reads: Pick<LargeReads, "answer">;
+  readonly reads: Pick<LargeReads, "answer" | "answerTxn">;
   readonly logger: Pick<Logger, "error">;
   /** Who calls, and what they may do here. */
   readonly callers: Callers;

@@ -13,10 +13,12 @@ import type {
   UnaryCall,
   UnaryHandler,
 } from "@kvorum/http2";
+import type { LargeReadCaller } from "@kvorum/member";
 import { RequestIds } from "@kvorum/member";
 import { PeerLease } from "@kvorum/peer";
 import { type etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import { MemoryBackend } from "@kvorum/storage";
+import type { Answer } from "@kvorum/store";
 import { type ApplyOutcome, type Caller, finishSteps, Store, wrapRequest } from "@kvorum/store";
 import { LoopHolds, MetricsRegistry } from "@kvorum/telemetry";
 import { Callers } from "../auth/callers.ts";
@@ -59,14 +61,8 @@ export class ServedMemberAlone implements ServedMember {
   /** Messages with their errors. */
   readonly loggedErrors: string[] = [];
   readonly reads: ServedMember["reads"] = {
-    answer: (request, { call, header, ended }) => {
-      const { revision, body } = this.store.range(request);
-      const head = header(revision);
-      call.respondInParts(head.length + body.length);
-      call.respondPart(head);
-      if (body.length > 0) call.respondPart(body);
-      ended(null);
-    },
+    answer: (request, caller) => answerAtOnce(this.store.range(request), caller),
+    answerTxn: (request, caller) => answerAtOnce(this.store.txnReadOnly(request), caller),
   };
   readonly logger: ServedMember["logger"] = {
     error: (message, fields) => {
@@ -366,4 +362,12 @@ export class RecordedCall implements UnaryCall, StreamCall, CallContext, CallRec
     this.status = status;
     this.errorText = message;
   }
+}
+
+function answerAtOnce({ revision, body }: Answer, { call, header, ended }: LargeReadCaller): void {
+  const head = header(revision);
+  call.respondInParts(head.length + body.length);
+  call.respondPart(head);
+  if (body.length > 0) call.respondPart(body);
+  ended(null);
 }

@@ -244,9 +244,7 @@ export function addResponse(
   header: Uint8Array,
   body: Uint8Array,
 ): void {
-  const bodyLength = header.length + body.length;
-  const opPrefix = lengthPrefix(tag, bodyLength);
-  parts.push(lengthPrefix(RESPONSES, opPrefix.length + bodyLength), opPrefix, header, body);
+  parts.push(responsePrefix(tag, header.length + body.length), header, body);
 }
 
 /** How many keys a DeleteRange deleted, in its answer. */
@@ -259,10 +257,14 @@ export function deletedField(deleted: number): Uint8Array {
 
 export const EMPTY_HEADER: Uint8Array = new Uint8Array([HEADER, 0]);
 
-function lengthPrefix(tag: number, length: number): Uint8Array {
-  const prefix = new Uint8Array(1 + int64Size(length));
-  prefix[0] = tag;
-  writeCounter(prefix, 1, length);
+/** What stands before a response of `length` bytes: its field in the answer, and in its ResponseOp. */
+export function responsePrefix(tag: number, length: number): Uint8Array {
+  const innerBytes = 1 + int64Size(length);
+  const prefix = new Uint8Array(1 + int64Size(innerBytes + length) + innerBytes);
+  prefix[0] = RESPONSES;
+  const at = writeCounter(prefix, 1, innerBytes + length);
+  prefix[at] = tag;
+  writeCounter(prefix, at + 1, length);
   return prefix;
 }
 

@@ -50,6 +50,15 @@ export function isLargeRange(mvcc: MvccStore, { key, rangeEnd }: KeysRequest): b
   return mvcc.index.hasMoreKeys(requestedRange(key, rangeEnd), mvcc.readSizes.smallKeys);
 }
 
+/** Does it answer records that may be long together? */
+export function isLongRange(mvcc: MvccStore, request: etcdserverpb.RangeRequest): boolean {
+  const { smallRecords } = mvcc.readSizes;
+  if (request.rangeEnd.length === 0 || request.countOnly) return false;
+  return (
+    (request.limit <= 0 || request.limit > smallRecords) && recordsOf(mvcc, request) > smallRecords
+  );
+}
+
 /** Does it delete many keys, or answer records that may be long together? */
 export function isLargeDelete(mvcc: MvccStore, request: etcdserverpb.DeleteRangeRequest): boolean {
   if (isLargeRange(mvcc, request)) return true;
@@ -206,7 +215,8 @@ export function* finishTxnInSteps(
   return yield* execute(parts, begun.path, null, begun);
 }
 
-function* execute(
+/** Runs the operations of a path, and returns the body of the answer. */
+export function* execute(
   parts: TxnStepsParts,
   path: TxnPath,
   pinned: number | null,
@@ -246,7 +256,8 @@ function* execute(
 
 // Comparisons --------------------------------------------------------------------------------
 
-function* evaluate(
+/** The path that a transaction takes at a revision. */
+export function* evaluate(
   mvcc: MvccStore,
   request: TxnRequest,
   revision: number,
