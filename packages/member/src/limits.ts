@@ -101,6 +101,9 @@ export const JOB_SLICE_MS = 1;
 /** What such a turn shrinks to while the loop has little else to do, and comes back to the job at once. */
 export const SHORT_JOB_SLICE_MS = 0.1;
 
+/** Revisions that a compaction visits in one turn of the event loop: one or two milliseconds. */
+export const COMPACTION_TURN_REVISIONS = 250;
+
 /** Records of a removed tree of the v2 keyspace that one turn deletes, and the pause behind it. */
 export const CLEANING_SLICE_NODES = 500;
 export const CLEANING_PAUSE_MS = 10;

@@ -6,7 +6,8 @@ import { recordLog } from "../testing/fakes.ts";
 import { CompactionJobs } from "./compaction-jobs.ts";
 
 /** Deletes up to revision 10 in two slices. */
-function compaction() {
+function compaction(compactionBatchLimit = 1) {
+  const steps: (number | "commit")[] = [];
   const time = new FakeTime();
   const state = { slicesLeft: 2, finishedCompactRevision: 0 };
   const store = {
@@ -16,7 +17,8 @@ function compaction() {
     get finishedCompactRevision() {
       return state.finishedCompactRevision;
     },
-    runCompactionSlice: () => {
+    runCompactionSlice: (revisions: number) => {
+      steps.push(revisions);
       if (--state.slicesLeft === 0) state.finishedCompactRevision = 10;
       return state.slicesLeft > 0;
     },
@@ -24,14 +26,14 @@ function compaction() {
   const jobs = new CompactionJobs({
     store: store as unknown as Store,
     ...{ clock: time, timers: time, logger: recordLog().log },
-    settings: { compactionSleepIntervalMs: 10, compactionBatchLimit: 1 },
+    settings: { compactionSleepIntervalMs: 10, compactionBatchLimit },
     guarded: (action) => action(),
-    commit: () => {},
+    commit: () => steps.push("commit"),
   });
   const told: number[] = [];
   for (const revision of [10, 11]) jobs.whenDone(revision, () => told.push(revision));
   jobs.wake();
-  return { jobs, state, time, told };
+  return { jobs, state, steps, time, told };
 }
 
 test("whoever waits for a compaction is told when its deletions are done", () => {
@@ -49,5 +51,15 @@ test("whoever waits for a compaction is told when another store comes, where it 
   time.advance(10);
   Object.assign(state, { slicesLeft: 0, finishedCompactRevision: 10 });
   jobs.wake();
+  assert.deepEqual(told, [10]);
+});
+
+test("a batch takes several slices, and one commit and one pause follow it", () => {
+  const { state, steps, time, told } = compaction(600);
+  state.slicesLeft = 5;
+  time.advance(19);
+  assert.deepEqual(steps.splice(0), [250, 250, 100, "commit"]);
+  time.advance(10);
+  assert.deepEqual(steps, [250, 250, "commit"]);
   assert.deepEqual(told, [10]);
 });

@@ -1,11 +1,13 @@
 /**
- * Runs the background deletion of compactions in slices with a pause after each, so that a large
- * one stretches over time instead of standing in the way. docs/spec/api.md 3.8.
+ * Runs the background deletion of compactions in batches with a pause after each, so that a large
+ * one stretches over time instead of standing in the way. A batch takes several turns of the event loop.
+ * docs/spec/api.md 3.8.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
+import { COMPACTION_TURN_REVISIONS } from "../limits.ts";
 import type { MemberSettings } from "../member-options.ts";
 
 export interface CompactionJobsOptions {
@@ -38,7 +40,7 @@ export class CompactionJobs {
     if (this.#startedMs === 0) this.#startedMs = clock.monotonicMs();
     this.#timer = timers.after(settings.compactionSleepIntervalMs, () => {
       this.#timer = null;
-      guarded(() => this.#slice());
+      guarded(() => this.#slice(settings.compactionBatchLimit));
     });
   }
 
@@ -54,12 +56,20 @@ export class CompactionJobs {
     this.#waiting = [];
   }
 
-  #slice(): void {
-    const { store, clock, commit, logger, settings } = this.#options;
+  /** @param revisions - what is left of the batch */
+  #slice(revisions: number): void {
+    const { store, clock, commit, guarded, logger, timers } = this.#options;
     const before = store.finishedCompactRevision;
-    const isDue = store.runCompactionSlice(settings.compactionBatchLimit);
-    commit();
+    const isDue = store.runCompactionSlice(Math.min(revisions, COMPACTION_TURN_REVISIONS));
     const finished = store.finishedCompactRevision;
+    if (isDue && finished === before && revisions > COMPACTION_TURN_REVISIONS) {
+      this.#timer = timers.soon(() => {
+        this.#timer = null;
+        guarded(() => this.#slice(revisions - COMPACTION_TURN_REVISIONS));
+      });
+      return;
+    }
+    commit();
     if (finished > before) {
       logger.info("finished scheduled compaction", {
         "compact-revision": finished,

@@ -162,6 +162,8 @@ export class Batch {
   /** The changes of a bucket from `start` on, in ascending order. */
   *cursor(bucket: BucketName, start: Uint8Array): Generator<BatchCursor, void, void> {
     const keys = this.#sortedKeys(bucket);
+    // What is added meanwhile is not visited.
+    const { length } = keys;
     const changes = this.#changes[bucket];
     let at = lowerBound(keys, bytesToLatin1(start));
     if (bucket === "key" && this.mains.length > 0) {
@@ -169,15 +171,15 @@ export class Batch {
       for (let i = this.#firstRevision(first); i < this.mains.length; i++) {
         const key = this.#revisionLatin1(i);
         if (key < first) continue;
-        while (at < keys.length && keys[at]! < key) {
+        while (at < length && keys[at]! < key) {
           yield { key: latin1ToBytes(keys[at]!), value: changes.get(keys[at]!)! };
           at++;
         }
-        if (at < keys.length && keys[at] === key) continue;
+        if (at < length && keys[at] === key) continue;
         yield { key: latin1ToBytes(key), value: this.values[i]! };
       }
     }
-    for (; at < keys.length; at++) {
+    for (; at < length; at++) {
       yield { key: latin1ToBytes(keys[at]!), value: changes.get(keys[at]!)! };
     }
   }
@@ -185,7 +187,12 @@ export class Batch {
   #change(bucket: BucketName, key: Uint8Array, value: Uint8Array | null): void {
     const changes = this.#changes[bucket];
     const text = bytesToLatin1(key);
-    if (!changes.has(text)) delete this.#sorted[bucket];
+    const sorted = this.#sorted[bucket];
+    if (sorted !== undefined && !changes.has(text)) {
+      // A compaction scans and deletes by turns, in ascending order: it must not sort all anew each time.
+      if (text > (sorted.at(-1) ?? "")) sorted.push(text);
+      else delete this.#sorted[bucket];
+    }
     changes.set(text, value);
   }
 
