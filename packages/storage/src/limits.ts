@@ -36,11 +36,14 @@ export const SECTOR_BYTES = 512;
 export const COMMIT_TIMEOUT_MS = 60_000;
 
 /**
- * Changes of a batch with a large entry above which a thread hands them to the engine: the calling one
+ * Changes of a batch that was kept open above which a thread hands them to the engine: the calling one
  * would be held for 10 ms and more. And changes that go to that thread at once.
  */
 export const LARGE_COMMIT_OPERATIONS = 20_000;
 export const LARGE_COMMIT_PART_OPERATIONS = 4096;
+/** The same two in bytes, for long values. */
+export const LARGE_COMMIT_BYTES = 32 << 20;
+export const LARGE_COMMIT_PART_BYTES = 2 << 20;
 
 /** Bytes. Longest bucket key stored as it is; a longer one is stored as a prefix and a digest. */
 export const ENGINE_KEY_BYTES = 1_900;

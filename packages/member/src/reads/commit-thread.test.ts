@@ -89,3 +89,25 @@ test("a thread that cannot write ends the backend", async () => {
   await backend.close();
   fs.rmSync(directory, { recursive: true });
 });
+
+test("what has piled up during a defragmentation is written by a thread, to the new file", async () => {
+  const { directory, failures, threads, open } = site();
+  let backend = open();
+  writeLargeEntry(backend, 1);
+  assert.equal(await flushed(backend), null);
+  const defragmented = backend.defragment();
+  const recordOf = (sub: number) => Buffer.alloc(900_000, sub);
+  for (let sub = 0; sub < 40; sub++) backend.putRevision(2, sub, false, recordOf(sub));
+  const flush = flushed(backend);
+  await defragmented;
+  assert.deepEqual([await flush, threads.count], [null, 2]);
+  assert.ok(recordOf(7).equals(backend.getRevision(2, 7)!));
+  backend.putRevision(3, 0, false, utf8ToBytes("later"));
+  await backend.close();
+  backend = open();
+  for (let sub = 0; sub < 40; sub++) assert.ok(recordOf(sub).equals(backend.getRevision(2, sub)!));
+  assert.equal(bytesToLatin1(backend.getRevision(3, 0)!), "later");
+  await backend.close();
+  assert.deepEqual(failures, []);
+  fs.rmSync(directory, { recursive: true });
+});

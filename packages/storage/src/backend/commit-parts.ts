@@ -5,7 +5,7 @@
  */
 
 import { latin1ToBytes, type Timers } from "@kvorum/base";
-import { LARGE_COMMIT_PART_OPERATIONS } from "../limits.ts";
+import { LARGE_COMMIT_PART_BYTES, LARGE_COMMIT_PART_OPERATIONS } from "../limits.ts";
 import { Batch } from "./batch.ts";
 import { type BucketName, bucketNames } from "./buckets.ts";
 import { LmdbEngine } from "./lmdb-engine.ts";
@@ -51,8 +51,8 @@ export async function writeOnThread(
 
 function* partsOf(batch: Batch): Generator<CommitPart, void> {
   const { mains, subs, tombstones, values } = batch;
-  for (let start = 0; start < mains.length; start += LARGE_COMMIT_PART_OPERATIONS) {
-    const end = Math.min(start + LARGE_COMMIT_PART_OPERATIONS, mains.length);
+  for (let start = 0, end = 0; start < mains.length; start = end) {
+    end = partEnd(values, start);
     const ends = new Float64Array(end - start);
     let length = 0;
     for (let i = start; i < end; i++) {
@@ -83,6 +83,14 @@ function* partsOf(batch: Batch): Generator<CommitPart, void> {
     }
   }
   if (changes.length > 0) yield { ...NO_REVISIONS, changes };
+}
+
+function partEnd(values: readonly Uint8Array[], start: number): number {
+  const limit = Math.min(start + LARGE_COMMIT_PART_OPERATIONS, values.length);
+  let end = start;
+  for (let bytes = 0; end < limit && bytes < LARGE_COMMIT_PART_BYTES; end++)
+    bytes += values[end]!.length;
+  return end;
 }
 
 const NO_REVISIONS = {

@@ -5,8 +5,8 @@
  * One batch is on its way at a time, and what `request` finds busy goes with the next one, never
  * split inside an entry. LMDB's writer thread writes it with the applied marker as one transaction and
  * syncs it; the calling thread spends about 0.3 us for each change there and never waits for the disk.
- * A batch with a very large entry goes by way of another thread (commit-parts.ts), which is held
- * instead.
+ * A batch that has grown very large, by one entry or while commits were paused, goes by way of another
+ * thread (commit-parts.ts), which is held instead.
  *
  * A commit that does not settle in time counts as an error, but a pause of the process does not count
  * as time.
@@ -15,7 +15,7 @@
 import { afterAttentive, type TimerHandle, type Timers } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import { StorageError } from "../errors.ts";
-import { COMMIT_TIMEOUT_MS, LARGE_COMMIT_OPERATIONS } from "../limits.ts";
+import { COMMIT_TIMEOUT_MS, LARGE_COMMIT_BYTES, LARGE_COMMIT_OPERATIONS } from "../limits.ts";
 import { Batch } from "./batch.ts";
 import { type CommitThread, writeOnThread } from "./commit-parts.ts";
 import { engineFailure } from "./engine-failure.ts";
@@ -26,7 +26,7 @@ import { ValueArena } from "./value-arena.ts";
 export interface LmdbCommitsOptions {
   readonly timers: Timers;
   readonly commitTimeoutMs?: number;
-  /** Writes batches with very large entries; without it, the calling thread hands them over. */
+  /** Writes very large batches; without it, the calling thread hands them over. */
   readonly openCommitThread?: (() => CommitThread) | undefined;
   /** Monotonic milliseconds, to measure commits; performance.now() by default. */
   readonly nowMs?: () => number;
@@ -62,8 +62,8 @@ export class LmdbCommits {
   #isHeld = false;
   /** What is in the open batch stays out of the store. */
   #isGivenUp = false;
-  /** The open batch has one that took long. */
-  #hasLargeEntry = false;
+  /** The open batch could not end for a while: for a long entry, or for work on the whole file. */
+  #wasKeptOpen = false;
   #waiters: Waiter[] = [];
   #watchdog: TimerHandle | null = null;
   #begunMs = 0;
@@ -88,7 +88,7 @@ export class LmdbCommits {
 
   release(): void {
     this.#isHeld = false;
-    this.#hasLargeEntry = true;
+    this.#wasKeptOpen = true;
     this.beginWanted();
   }
 
@@ -137,7 +137,8 @@ export class LmdbCommits {
   beginWanted(): void {
     if (!this.#isWanted || this.#isHeld || this.#isGivenUp) return;
     if (this.#store.lifetime.failure !== null) return;
-    if (this.inFlight === null && !this.isPaused) this.#begin();
+    if (this.isPaused) this.#wasKeptOpen = true;
+    else if (this.inFlight === null) this.#begin();
   }
 
   /** The store has other content now: forgets the open batch, and who waited for a commit of it. */
@@ -204,8 +205,10 @@ export class LmdbCommits {
 
   #write(batch: Batch): Promise<unknown> {
     const { openCommitThread } = this.#options;
-    const isLarge = this.#hasLargeEntry && batch.operations > LARGE_COMMIT_OPERATIONS;
-    this.#hasLargeEntry = false;
+    const isLarge =
+      this.#wasKeptOpen &&
+      (batch.operations > LARGE_COMMIT_OPERATIONS || batch.bytes > LARGE_COMMIT_BYTES);
+    this.#wasKeptOpen = false;
     return isLarge && openCommitThread !== undefined
       ? this.#writeBeside(batch, openCommitThread())
       : this.#store.records.engine.write(batch);
