@@ -54,19 +54,23 @@ async function watchMeanwhile(port: number, over: AbortSignal): Promise<Figure[]
   });
 }
 
-/** Asks for `/livez` until `over`, on a new connection each time as a kubelet does. */
+/** Asks for `/livez`, on a new connection each time as a kubelet does. */
+async function probe(port: number): Promise<void> {
+  const signal = AbortSignal.timeout(LIMIT_MS);
+  const request = get({ host: "127.0.0.1", port, path: "/livez", agent: false, signal });
+  const [answer] = (await once(request, "response")) as [IncomingMessage];
+  await once(answer.resume(), "end");
+  // Old releases of etcd do not have the path; that they say so shows life as well.
+  if (answer.statusCode !== 200 && answer.statusCode !== 404) {
+    throw new LoadError(`/livez answers ${answer.statusCode}`);
+  }
+}
+
 async function probeMeanwhile(port: number, over: AbortSignal): Promise<Figure[]> {
   let longestMs = 0;
   do {
     const startMs = performance.now();
-    const signal = AbortSignal.timeout(LIMIT_MS);
-    const request = get({ host: "127.0.0.1", port, path: "/livez", agent: false, signal });
-    const [answer] = (await once(request, "response")) as [IncomingMessage];
-    await once(answer.resume(), "end");
-    // Old releases of etcd do not have the path; that they say so shows life as well.
-    if (answer.statusCode !== 200 && answer.statusCode !== 404) {
-      throw new LoadError(`/livez answers ${answer.statusCode}`);
-    }
+    await probe(port);
     longestMs = Math.max(longestMs, performance.now() - startMs);
     await sleep(5 * PAUSE_MS);
   } while (!over.aborted);
@@ -75,6 +79,8 @@ async function probeMeanwhile(port: number, over: AbortSignal): Promise<Figure[]
 
 const end = new AbortController();
 parentPort!.once("message", () => end.abort());
+// The first one loads this thread's HTTP client.
+await probe(workerData as number);
 const working = [watchMeanwhile, probeMeanwhile].map((work) =>
   work(workerData as number, end.signal),
 );

@@ -101,7 +101,12 @@ async function sideBySide(
   ]).finally(() => end.abort());
   const figures = await Promise.all([
     readMeanwhile(target, read, end.signal),
-    small.then(([puts, gets]) => [...latencyFigures("put", puts), ...latencyFigures("get", gets)]),
+    small.then(([puts, gets]): Figure[] => [
+      // They come as fast as they are answered, and take the processors from the large ones.
+      { name: "puts and gets", value: puts.perSecond + gets.perSecond, unit: "/s", better: "more" },
+      ...latencyFigures("put", puts),
+      ...latencyFigures("get", gets),
+    ]),
     bystanders.figures,
   ]);
   return figures.flat();
