@@ -54,6 +54,12 @@ export const ENGINE_MAP_BYTES = 64 * 2 ** 30;
 /** Free pages that the engine remembers between two transactions; below the 508 of one record. */
 export const ENGINE_FREE_PAGES_REMEMBERED = 400;
 
+/**
+ * Bytes of a record from which on it is appended. A plain put leaves room for one record in each page,
+ * which is little with shorter ones, and allocates less.
+ */
+export const APPENDED_FROM_BYTES = 384;
+
 /** Read transactions at once, over all threads; the next one fails. */
 export const ENGINE_READERS = 1024;
 

@@ -57,8 +57,6 @@ export interface LmdbBackendOptions extends LmdbCommitsOptions {
   readonly fileSystem?: FileSystem;
   /** See LmdbEngine. */
   readonly isSynced?: boolean;
-  /** See LmdbEngine. */
-  readonly isFilledInOrder?: boolean;
   /** Address space reserved at first; for tests. */
   readonly mapBytes?: number;
 }
@@ -93,14 +91,13 @@ export class LmdbBackend implements Backend {
   /** @throws StorageError `engine-failed`; CorruptionError */
   static open(options: LmdbBackendOptions): LmdbBackend {
     const { fileSystem = new NodeFileSystem(), isSynced = true, mapBytes } = options;
-    const { isFilledInOrder = false } = options;
     const path = join(options.directory, LMDB_FILE);
     const files = new LmdbStoreFiles(fileSystem, path);
     files.prepare();
     let engine: LmdbEngine;
     try {
       engine = new LmdbEngine({
-        ...{ path, isSynced, isFilledInOrder },
+        ...{ path, isSynced },
         ...(mapBytes === undefined ? {} : { mapBytes }),
       });
     } catch (error) {

@@ -8,7 +8,12 @@
  */
 
 import { type Database, open, type RootDatabase } from "lmdb";
-import { ENGINE_FREE_PAGES_REMEMBERED, ENGINE_MAP_BYTES, ENGINE_READERS } from "../limits.ts";
+import {
+  APPENDED_FROM_BYTES,
+  ENGINE_FREE_PAGES_REMEMBERED,
+  ENGINE_MAP_BYTES,
+  ENGINE_READERS,
+} from "../limits.ts";
 import type { Batch } from "./batch.ts";
 import {
   type BucketName,
@@ -47,8 +52,6 @@ export class LmdbEngine {
   ] as const;
   /** See `#beginFreeList`. */
   #lacksFreeList: boolean;
-  /** The last revision key of a store that is filled in order; null for any other. */
-  #lastRevisionKey: Uint8Array | null;
 
   constructor(options: {
     path: string;
@@ -56,11 +59,6 @@ export class LmdbEngine {
     readOnly?: boolean;
     /** False: commits are not synced, and nothing survives a power cut. */
     isSynced?: boolean;
-    /**
-     * The store is a copy that is being made: revisions come in ascending order. Where it is empty and
-     * they do, each page is filled before the next one, which otherwise stays half empty.
-     */
-    isFilledInOrder?: boolean;
   }) {
     this.path = options.path;
     const encodings = { encoding: "binary", keyEncoding: "binary" } as const;
@@ -99,8 +97,6 @@ export class LmdbEngine {
     this.#buckets = buckets;
     const { free, lastTxnId } = buckets.meta.getStats() as EngineStats;
     this.#lacksFreeList = free.entryCount === 0 && lastTxnId > 1;
-    const isFilledInOrder = options.isFilledInOrder === true && this.count("key") === 0;
-    this.#lastRevisionKey = isFilledInOrder ? new Uint8Array(0) : null;
   }
 
   /** The stored value; valid until the next call. */
@@ -137,7 +133,7 @@ export class LmdbEngine {
     return iterable[Symbol.iterator]();
   }
 
-  /** Writes the batch as one transaction; settles when it is durable. */
+  /** Writes the batch as one transaction; settles when it is durable. One at a time for a file. */
   write(batch: Batch): Promise<unknown> {
     // Another process that was killed while it read the store would keep every page from now on from
     // being used again. The package looks for such readers every ten minutes only.
@@ -165,15 +161,17 @@ export class LmdbEngine {
 
   #write(batch: Batch): Promise<unknown> {
     const revisions = this.#buckets.key;
-    // The package's types have this for its synchronous puts alone.
-    const place = (this.#isBehindAll(batch) ? { append: true } : undefined) as unknown as number;
+    const isLong = (value: Uint8Array): boolean => value.length >= APPENDED_FROM_BYTES;
+    const mayAppend = batch.values.some(isLong) && this.#isBehindAll(batch);
     const written = revisions.batch(() => {
       const { mains, subs, tombstones, values } = batch;
       for (let i = 0; i < mains.length; i++) {
         const tombstone = tombstones[i]!;
         const key = this.#revisionKeys[tombstone ? 1 : 0];
         putRevisionKey(key, mains[i]!, subs[i]!, tombstone);
-        ignore(revisions.put(key, values[i]!, place));
+        const value = values[i]!;
+        if (mayAppend && isLong(value)) revisions.put(key, value, APPEND).catch(toldByBatch);
+        else ignore(revisions.put(key, value));
       }
       for (const bucket of bucketNames) {
         const database = this.#buckets[bucket];
@@ -187,20 +185,19 @@ export class LmdbEngine {
   }
 
   /**
-   * Whether the revisions of a batch, which ascend, lie behind all that the store has, for certain: the
-   * engine leaves out a key that is put as the last one and is not.
+   * Whether the revisions of a batch, which ascend, lie behind all that the store has. Long ones are then
+   * appended, which fills each page before the next; otherwise a third of it stays empty with records of a
+   * kilobyte. It has to be certain: the engine leaves out a key that is appended and is not the last.
    */
-  #isBehindAll(batch: Batch): boolean {
-    const { mains, subs, tombstones } = batch;
-    if (this.#lastRevisionKey === null) return false;
-    const keyAt = (at: number): Uint8Array =>
-      revisionKey({ main: mains[at]!, sub: subs[at]!, tombstone: tombstones[at]! });
-    const isInOrder =
-      batch.changes("key").size === 0 &&
-      (mains.length === 0 || Buffer.compare(keyAt(0), this.#lastRevisionKey) > 0);
-    if (!isInOrder) this.#lastRevisionKey = null;
-    else if (mains.length > 0) this.#lastRevisionKey = keyAt(mains.length - 1);
-    return isInOrder;
+  #isBehindAll({ mains, subs, tombstones }: Batch): boolean {
+    if (mains.length === 0) return false;
+    const start = revisionKey({ main: mains[0]!, sub: subs[0]!, tombstone: tombstones[0]! });
+    // The last commit may be another thread's.
+    this.renewReads();
+    const later = this.pairs("key", { start, end: null }, null);
+    if (later.next().done === true) return true;
+    later.return?.();
+    return false;
   }
 
   #settled(written: Promise<unknown>): Promise<unknown> {
@@ -302,6 +299,12 @@ async function commitReason(error: unknown): Promise<unknown> {
   const reason = await told?.catch((rejection: unknown) => rejection);
   return reason ?? error;
 }
+
+/** The package's types have this for its synchronous puts alone. */
+const APPEND = { append: true } as unknown as number;
+
+/** An appended record has a promise of its own, which a failed commit rejects with the batch's. */
+function toldByBatch(): void {}
 
 /** Inside a batch these promises are one shared, already settled one; the batch's own tells all. */
 function ignore(_promise: Promise<boolean>): void {}

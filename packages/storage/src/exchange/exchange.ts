@@ -187,7 +187,6 @@ async function fill(
   // A failure reaches the flush that waits for it.
   const backend = LmdbBackend.open({
     ...{ directory, fileSystem, timers },
-    isFilledInOrder: true,
     onFailure: () => {},
   });
   try {
