@@ -58,3 +58,17 @@ test("HandshakePace starts a few in each turn, in order", () => {
   nextTurn();
   assert.equal(turns.length, 0);
 });
+
+test("HandshakePace counts the work that follows a start in a tick", async () => {
+  const { pace, clock, nextTurn } = paced();
+  for (let i = 0; i < 20; i++) pace.run(() => {});
+  const started: number[] = [];
+  for (const tickMs of [HANDSHAKES_PER_TURN * 2.5, 100, 0.5]) {
+    clock.nowMs += tickMs;
+    await Promise.resolve();
+    const before = pace.waitingCount;
+    nextTurn();
+    started.push(before - pace.waitingCount);
+  }
+  assert.deepEqual(started, [2, 1, HANDSHAKES_PER_TURN]);
+});

@@ -1,6 +1,6 @@
 /**
  * Starts handshakes a few at a time, so that a flood of them leaves room for everything else: the
- * first answer of a handshake costs about half a millisecond of signatures, and what is ready in
+ * first answer of a handshake costs up to a few milliseconds of signatures, and what is ready in
  * one turn of the event loop is all done before anything else is. Whoever waits here has sent its
  * first bytes, so that the answer falls into the turn of its start. docs/spec/reliability.md 8.
  *
@@ -11,6 +11,7 @@
  */
 
 import type { Clock, Timers } from "@kvorum/base";
+import { queueMicrotask } from "@kvorum/base/microtask";
 import { HANDSHAKES_PER_TURN, STARTS_TURN_MS } from "./limits.ts";
 
 export interface HandshakePaceOptions {
@@ -28,6 +29,8 @@ export class HandshakePace {
   /** Of this turn: how many were started, and how long that took. */
   #startedCount = 0;
   #spentMs = 0;
+  /** What one has cost of late, with the answer that Node makes in a tick behind its start. */
+  #costMs = 0;
   #isTurnPending = false;
 
   constructor({ clock, timers, perTurn = HANDSHAKES_PER_TURN }: HandshakePaceOptions) {
@@ -48,12 +51,18 @@ export class HandshakePace {
   }
 
   get #hasRoom(): boolean {
-    return this.#startedCount < this.#perTurn && this.#spentMs < STARTS_TURN_MS;
+    const spentMs = Math.max(this.#spentMs, this.#startedCount * this.#costMs);
+    return this.#startedCount < this.#perTurn && spentMs < STARTS_TURN_MS;
   }
 
   #start(start: () => void): void {
     const sinceMs = this.#clock.monotonicMs();
-    this.#startedCount++;
+    if (this.#startedCount++ === 0) {
+      // Microtasks run behind the ticks.
+      queueMicrotask(() => {
+        this.#costMs = (this.#clock.monotonicMs() - sinceMs) / Math.max(1, this.#startedCount);
+      });
+    }
     start();
     this.#spentMs += this.#clock.monotonicMs() - sinceMs;
   }
