@@ -156,7 +156,8 @@ export class NodeExchange implements HttpExchange {
   /**
    * An answer that comes before a long body has come ends the connection. Closing it at once would
    * make the system reset it, and the client could lose the answer: so our side ends, and what the
-   * client still sends is dropped, up to a bound.
+   * client still sends is dropped, up to a bound. Beyond it the client is left waiting for a moment, in
+   * which it can read.
    */
   #closeAfterUnreadBody(): void {
     const request = this.#request;
@@ -171,7 +172,7 @@ export class NodeExchange implements HttpExchange {
       let droppedBytes = 0;
       request.on("data", (chunk: Buffer) => {
         droppedBytes += chunk.length;
-        if (droppedBytes > MAX_DRAINED_BYTES) socket.destroy();
+        if (droppedBytes > MAX_DRAINED_BYTES) request.pause();
       });
       request.on("end", () => socket.destroy());
       request.resume();
