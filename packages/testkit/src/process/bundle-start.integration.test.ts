@@ -168,3 +168,32 @@ test("a library keeps what its first program needed, for those that come after i
   assert.deepEqual(caches(), [cache]);
   assert.ok(before.equals(readFileSync(join(path, cache))));
 });
+
+test("stack traces name lines of the sources, also after a part was loaded", { skip }, () => {
+  using directory = TemporaryDirectory.create({ name: "places" });
+  const file = join(directory.path, "file");
+  writeFileSync(file, "");
+  const failures = { off: "discovery failed", on: "the proxy cannot start" };
+  for (const [proxy, message] of Object.entries(failures)) {
+    const argv = [
+      ...[join(repositoryRoot, "dist", "etcd.cjs"), "--proxy", proxy, "--data-dir", "data"],
+      ...["--listen-client-urls", `unix://${file}/socket`, "--listen-peer-urls", "unix://peer:1"],
+      ...[
+        "--advertise-client-urls",
+        "unix://client:1",
+        "--initial-advertise-peer-urls",
+        "unix://peer:1",
+      ],
+      ...["--initial-cluster", "default=unix://peer:1"],
+    ];
+    const { stderr } = spawnSync(process.execPath, argv, {
+      encoding: "utf8",
+      cwd: directory.path,
+      timeout: 60_000,
+    });
+    const place = /"stacktrace":"\w+ \((packages\/[^:]+):(\d+)\)/.exec(stderr);
+    assert.ok(place !== null, stderr);
+    const lines = readFileSync(join(repositoryRoot, place[1]!), "utf8").split("\n");
+    assert.ok(lines[Number(place[2]) - 1]!.includes(`log.fatal("${message}"`), stderr);
+  }
+});
