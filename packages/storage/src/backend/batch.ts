@@ -1,10 +1,9 @@
 /**
  * One open (or in-flight) batch of changes, readable before its commit.
  *
- * Revision records nearly always arrive in ascending order, so they live in parallel arrays and
- * are found by a direct guess, then by binary search. All other changes, among them deletions
- * of revisions by a compaction, live in a map for each bucket, keyed by the latin1 form of the key;
- * for bucket `key` the map wins over the arrays. A null value is a deletion.
+ * Revision records nearly always arrive in ascending order, so they have a list of their own. All other
+ * changes, among them deletions of revisions by a compaction, live in a map for each bucket, keyed by the
+ * latin1 form of the key; for bucket `key` the map wins over the list. A null value is a deletion.
  */
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
@@ -20,6 +19,7 @@ import {
   uint64Bytes,
 } from "./buckets.ts";
 import { metaKeys } from "./meta-keys.ts";
+import { RevisionRecords } from "./revision-records.ts";
 
 /** What a cursor stands on. */
 export interface BatchCursor {
@@ -44,10 +44,7 @@ export class Batch {
   /** The least main revision put; Infinity where there is none. */
   firstRevision = Number.POSITIVE_INFINITY;
 
-  readonly mains: number[] = [];
-  readonly subs: number[] = [];
-  readonly tombstones: boolean[] = [];
-  readonly values: Uint8Array[] = [];
+  readonly revisions = new RevisionRecords();
   readonly #changes: { readonly [bucket in BucketName]: Changes };
   readonly #sorted: { [bucket in BucketName]?: string[] } = {};
 
@@ -87,22 +84,11 @@ export class Batch {
     this.operations++;
     this.bytes += value.length + OPERATION_BYTES;
     if (main < this.firstRevision) this.firstRevision = main;
-    const last = this.mains.length - 1;
-    const isAscending =
-      last < 0 ||
-      main > this.mains[last]! ||
-      (main === this.mains[last] &&
-        (sub > this.subs[last]! ||
-          (sub === this.subs[last] && tombstone && !this.tombstones[last])));
-    if (!isAscending) {
+    if (!this.revisions.append(main, sub, tombstone, value)) {
       const length = putRevisionKey(scratch, main, sub, tombstone);
       this.#change("key", scratch.subarray(0, length), value);
       return;
     }
-    this.mains.push(main);
-    this.subs.push(sub);
-    this.tombstones.push(tombstone);
-    this.values.push(value);
     const exceptions = this.#changes.key;
     if (exceptions.size > 0) {
       const length = putRevisionKey(scratch, main, sub, tombstone);
@@ -129,17 +115,17 @@ export class Batch {
       const value = changes.get(bytesToLatin1(key));
       if (value !== undefined) return value;
     }
-    if (bucket !== "key" || this.mains.length === 0 || !isRevisionKey(key)) return undefined;
-    const at = this.#find(
+    if (bucket !== "key" || !isRevisionKey(key)) return undefined;
+    return this.revisions.find(
       readUint64(key, 0),
       readUint64(key, 9),
       key.length === TOMBSTONE_KEY_BYTES,
     );
-    return at < 0 ? undefined : this.values[at];
   }
 
   /** The put record of the revision, else its tombstone. */
   getRevision(main: number, sub: number): Uint8Array | null | undefined {
+    const { revisions } = this;
     const exceptions = this.#changes.key;
     if (exceptions.size > 0) {
       putRevisionKey(scratch, main, sub, true);
@@ -148,15 +134,13 @@ export class Batch {
       if (asPut) return asPut;
       if (asTombstone) return asTombstone;
       // A deletion of one form says nothing about a record of the other form further down.
-      const put = this.#find(main, sub, false);
-      if (put >= 0 && asPut !== null) return this.values[put];
-      const tombstone = this.#find(main, sub, true);
-      if (tombstone >= 0 && asTombstone !== null) return this.values[tombstone];
+      const put = asPut === null ? undefined : revisions.find(main, sub, false);
+      if (put !== undefined) return put;
+      const tombstone = asTombstone === null ? undefined : revisions.find(main, sub, true);
+      if (tombstone !== undefined) return tombstone;
       return asPut === null || asTombstone === null ? null : undefined;
     }
-    let at = this.#find(main, sub, false);
-    if (at < 0) at = this.#find(main, sub, true);
-    return at < 0 ? undefined : this.values[at];
+    return revisions.find(main, sub, false) ?? revisions.find(main, sub, true);
   }
 
   /** The changes of a bucket from `start` on, in ascending order. */
@@ -166,9 +150,9 @@ export class Batch {
     const { length } = keys;
     const changes = this.#changes[bucket];
     let at = lowerBound(keys, bytesToLatin1(start));
-    if (bucket === "key" && this.mains.length > 0) {
+    if (bucket === "key" && this.revisions.count > 0) {
       const first = bytesToLatin1(start);
-      for (let i = this.#firstRevision(first); i < this.mains.length; i++) {
+      for (let i = this.#firstRevision(first); i < this.revisions.count; i++) {
         const key = this.#revisionLatin1(i);
         if (key < first) continue;
         while (at < length && keys[at]! < key) {
@@ -176,7 +160,7 @@ export class Batch {
           at++;
         }
         if (at < length && keys[at] === key) continue;
-        yield { key: latin1ToBytes(key), value: this.values[i]! };
+        yield { key: latin1ToBytes(key), value: this.revisions.value(i) };
       }
     }
     for (; at < length; at++) {
@@ -200,35 +184,10 @@ export class Batch {
     return (this.#sorted[bucket] ??= [...this.#changes[bucket].keys()].sort());
   }
 
-  #find(main: number, sub: number, tombstone: boolean): number {
-    const mains = this.mains;
-    const count = mains.length;
-    if (count === 0 || main < mains[0]! || main > mains[count - 1]!) return -1;
-    // One record for each revision is the rule, so the distance is the position.
-    const guess = main - mains[0]!;
-    if (guess < count && mains[guess] === main && this.#is(guess, sub, tombstone)) return guess;
-    let low = 0;
-    let high = count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const order =
-        mains[middle]! - main ||
-        this.subs[middle]! - sub ||
-        Number(this.tombstones[middle]) - Number(tombstone);
-      if (order < 0) low = middle + 1;
-      else high = middle;
-    }
-    return low < count && mains[low] === main && this.#is(low, sub, tombstone) ? low : -1;
-  }
-
-  #is(at: number, sub: number, tombstone: boolean): boolean {
-    return this.subs[at] === sub && this.tombstones[at] === tombstone;
-  }
-
   /** The first position whose key may be at or behind `start`. */
   #firstRevision(start: string): number {
     let low = 0;
-    let high = this.mains.length;
+    let high = this.revisions.count;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.#revisionLatin1(middle) < start) low = middle + 1;
@@ -238,7 +197,13 @@ export class Batch {
   }
 
   #revisionLatin1(at: number): string {
-    const length = putRevisionKey(scratch, this.mains[at]!, this.subs[at]!, this.tombstones[at]!);
+    const { revisions } = this;
+    const length = putRevisionKey(
+      scratch,
+      revisions.main(at),
+      revisions.sub(at),
+      revisions.isTombstone(at),
+    );
     return bytesToLatin1(scratch, 0, length);
   }
 }

@@ -9,6 +9,7 @@ import { LARGE_COMMIT_PART_BYTES, LARGE_COMMIT_PART_OPERATIONS } from "../limits
 import { Batch } from "./batch.ts";
 import { type BucketName, bucketNames } from "./buckets.ts";
 import { LmdbEngine } from "./lmdb-engine.ts";
+import type { RevisionRecords } from "./revision-records.ts";
 
 /** Changes in plain arrays, for `postMessage`. */
 export interface CommitPart {
@@ -50,27 +51,10 @@ export async function writeOnThread(
 }
 
 function* partsOf(batch: Batch): Generator<CommitPart, void> {
-  const { mains, subs, tombstones, values } = batch;
-  for (let start = 0, end = 0; start < mains.length; start = end) {
-    end = partEnd(values, start);
-    const ends = new Float64Array(end - start);
-    let length = 0;
-    for (let i = start; i < end; i++) {
-      length += values[i]!.length;
-      ends[i - start] = length;
-    }
-    const bytes = new Uint8Array(length);
-    for (let i = start; i < end; i++) {
-      bytes.set(values[i]!, i === start ? 0 : ends[i - start - 1]!);
-    }
-    yield {
-      mains: Float64Array.from(mains.slice(start, end)),
-      subs: Int32Array.from(subs.slice(start, end)),
-      tombstones: Uint8Array.from(tombstones.slice(start, end), Number),
-      ends,
-      values: bytes,
-      changes: [],
-    };
+  for (let start = 0; start < batch.revisions.count; ) {
+    const part = revisionsPart(batch.revisions, start);
+    start += part.mains.length;
+    yield part;
   }
   let changes: [BucketName, string, Uint8Array | null][] = [];
   for (const bucket of bucketNames) {
@@ -78,28 +62,42 @@ function* partsOf(batch: Batch): Generator<CommitPart, void> {
       // Values share their memory with others, all of which would be copied.
       changes.push([bucket, key, value === null ? null : value.slice()]);
       if (changes.length < LARGE_COMMIT_PART_OPERATIONS) continue;
-      yield { ...NO_REVISIONS, changes };
+      yield { ...revisionColumns(0, 0), changes };
       changes = [];
     }
   }
-  if (changes.length > 0) yield { ...NO_REVISIONS, changes };
+  if (changes.length > 0) yield { ...revisionColumns(0, 0), changes };
 }
 
-function partEnd(values: readonly Uint8Array[], start: number): number {
-  const limit = Math.min(start + LARGE_COMMIT_PART_OPERATIONS, values.length);
-  let end = start;
-  for (let bytes = 0; end < limit && bytes < LARGE_COMMIT_PART_BYTES; end++)
-    bytes += values[end]!.length;
-  return end;
+/** As many records from `start` on as one part takes. */
+function revisionsPart(records: RevisionRecords, start: number): CommitPart {
+  const limit = Math.min(LARGE_COMMIT_PART_OPERATIONS, records.count - start);
+  let count = 0;
+  let bytes = 0;
+  while (count < limit && bytes < LARGE_COMMIT_PART_BYTES)
+    bytes += records.valueBytes(start + count++);
+  const part = { ...revisionColumns(count, bytes), changes: [] };
+  for (let i = 0, end = 0; i < count; i++) {
+    const value = records.value(start + i);
+    part.mains[i] = records.main(start + i);
+    part.subs[i] = records.sub(start + i);
+    part.tombstones[i] = Number(records.isTombstone(start + i));
+    part.values.set(value, end);
+    end += value.length;
+    part.ends[i] = end;
+  }
+  return part;
 }
 
-const NO_REVISIONS = {
-  mains: new Float64Array(0),
-  subs: new Int32Array(0),
-  tombstones: new Uint8Array(0),
-  ends: new Float64Array(0),
-  values: new Uint8Array(0),
-};
+function revisionColumns(count: number, valuesBytes: number): Omit<CommitPart, "changes"> {
+  return {
+    mains: new Float64Array(count),
+    subs: new Int32Array(count),
+    tombstones: new Uint8Array(count),
+    ends: new Float64Array(count),
+    values: new Uint8Array(valuesBytes),
+  };
+}
 
 /** The batch on the other side. */
 export class ReceivedBatch {

@@ -67,7 +67,7 @@ export class EditedView {
   scan(bucket: BucketName, range: ScanRange, visit: Visit): void {
     const changes = this.#changes;
     const isAsBelow =
-      changes.changes(bucket).size === 0 && (bucket !== "key" || changes.mains.length === 0);
+      changes.changes(bucket).size === 0 && (bucket !== "key" || changes.revisions.count === 0);
     if (isAsBelow) this.#below.scan(bucket, range, visit);
     else mergeScan({ bucket, range, batches: [changes], base: this.#pairs(bucket, range) }, visit);
   }

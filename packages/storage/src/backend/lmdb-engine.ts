@@ -15,14 +15,9 @@ import {
   ENGINE_READERS,
 } from "../limits.ts";
 import type { Batch } from "./batch.ts";
-import {
-  type BucketName,
-  bucketNames,
-  putRevisionKey,
-  revisionKey,
-  TOMBSTONE_KEY_BYTES,
-} from "./buckets.ts";
+import { type BucketName, bucketNames, putRevisionKey, TOMBSTONE_KEY_BYTES } from "./buckets.ts";
 import type { StoredPair } from "./merge.ts";
+import type { RevisionRecords } from "./revision-records.ts";
 import { engineKey } from "./stored-value.ts";
 
 type Bytes = Database<Uint8Array, Uint8Array>;
@@ -161,16 +156,16 @@ export class LmdbEngine {
 
   #write(batch: Batch): Promise<unknown> {
     const revisions = this.#buckets.key;
-    const isLong = (value: Uint8Array): boolean => value.length >= APPENDED_FROM_BYTES;
-    const mayAppend = batch.values.some(isLong) && this.#isBehindAll(batch);
+    const records = batch.revisions;
+    const mayAppend = records.longestBytes >= APPENDED_FROM_BYTES && this.#isBehindAll(records);
     const written = revisions.batch(() => {
-      const { mains, subs, tombstones, values } = batch;
-      for (let i = 0; i < mains.length; i++) {
-        const tombstone = tombstones[i]!;
+      for (let i = 0; i < records.count; i++) {
+        const tombstone = records.isTombstone(i);
         const key = this.#revisionKeys[tombstone ? 1 : 0];
-        putRevisionKey(key, mains[i]!, subs[i]!, tombstone);
-        const value = values[i]!;
-        if (mayAppend && isLong(value)) revisions.put(key, value, APPEND).catch(toldByBatch);
+        putRevisionKey(key, records.main(i), records.sub(i), tombstone);
+        const value = records.value(i);
+        const isAppended = mayAppend && value.length >= APPENDED_FROM_BYTES;
+        if (isAppended) revisions.put(key, value, APPEND).catch(toldByBatch);
         else ignore(revisions.put(key, value));
       }
       for (const bucket of bucketNames) {
@@ -189,9 +184,8 @@ export class LmdbEngine {
    * appended, which fills each page before the next; otherwise a third of it stays empty with records of a
    * kilobyte. It has to be certain: the engine leaves out a key that is appended and is not the last.
    */
-  #isBehindAll({ mains, subs, tombstones }: Batch): boolean {
-    if (mains.length === 0) return false;
-    const start = revisionKey({ main: mains[0]!, sub: subs[0]!, tombstone: tombstones[0]! });
+  #isBehindAll(records: RevisionRecords): boolean {
+    const start = records.key(0);
     // The last commit may be another thread's.
     this.renewReads();
     const later = this.pairs("key", { start, end: null }, null);

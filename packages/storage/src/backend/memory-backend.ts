@@ -344,13 +344,8 @@ class Tables {
 
   apply(batch: Batch): void {
     const revisions = this.#tables.key;
-    for (let i = 0; i < batch.mains.length; i++) {
-      const key = revisionKey({
-        main: batch.mains[i]!,
-        sub: batch.subs[i]!,
-        tombstone: batch.tombstones[i]!,
-      });
-      revisions.set(bytesToLatin1(key), batch.values[i]!);
+    for (let i = 0; i < batch.revisions.count; i++) {
+      revisions.set(bytesToLatin1(batch.revisions.key(i)), batch.revisions.value(i));
     }
     for (const bucket of bucketNames) {
       const table = this.#tables[bucket];
