@@ -67,7 +67,10 @@ export class LargeRequests {
     const keys = yield* leases.keysInSteps(id, stepKeys);
     if (auth.isEnabled) yield* auth.checkRevokedKeys(caller, keys, stepKeys);
     const places = new Uint32Array(keys.length);
-    for (let i = 0; i < places.length; i++) places[i] = i;
+    for (let i = 0; i < places.length; i++) {
+      places[i] = i;
+      if (i % stepKeys === stepKeys - 1) yield;
+    }
     const order = yield* slicedSort(
       places,
       (a, b) => (keys[a]! < keys[b]! ? -1 : 1),

@@ -1,13 +1,15 @@
 /** The keys of one lease at one moment, listed in steps while keys come and go. */
 
+import type { LeasedKeys } from "./leased-keys.ts";
+
 export class KeyListing {
   /** The set that changes meanwhile; who changes it calls `changing` before. */
-  readonly keys: Set<string>;
+  readonly keys: LeasedKeys;
   /** Of the keys that changed since the beginning: whether they were there then. */
   readonly #before = new Map<string, boolean>();
   #isSeen = false;
 
-  constructor(keys: Set<string>) {
+  constructor(keys: LeasedKeys) {
     this.keys = keys;
   }
 
@@ -19,10 +21,7 @@ export class KeyListing {
   *list(stepKeys: number): Generator<void, readonly string[]> {
     const before = this.#before;
     const seen: string[] = [];
-    // What is added meanwhile comes behind all others.
-    const { size } = this.keys;
     for (const key of this.keys) {
-      if (seen.length === size) break;
       seen.push(key);
       if (seen.length % stepKeys === 0) yield;
     }

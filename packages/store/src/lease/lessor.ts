@@ -244,7 +244,7 @@ export class Lessor implements LeaseCommands {
     return yield* packKeys(listed, stepKeys);
   }
 
-  #changing(keys: Set<string>, key: string): void {
+  #changing(keys: LeasedKeys, key: string): void {
     for (const listing of this.#listings) if (listing.keys === keys) listing.changing(key);
   }
 
