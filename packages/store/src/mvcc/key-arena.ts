@@ -3,18 +3,18 @@
  * each.
  *
  * A key's entry, in units of four bytes: key number (32 bits), length in bytes (32 bits), bytes.
- * Its address is a 32-bit number: segment in the high 12 bits, unit in the low 20. Segments are
+ * Its address is a 32-bit number: segment in the high 16 bits, unit in the low 16. Segments are
  * never moved; a segment of which more than half is dead is emptied by moving its live keys, which
  * the owner learns through `move`.
  */
 
 import { assert } from "@kvorum/base";
 
-const UNIT_BITS = 20;
+const UNIT_BITS = 16;
 const UNIT_MASK = (1 << UNIT_BITS) - 1;
 const MAX_SEGMENTS = 1 << (32 - UNIT_BITS);
-/** Bytes of the first segments; all later ones have the last size. */
-const SEGMENT_BYTES = [16 * 1024, 64 * 1024, 256 * 1024, 1024 * 1024];
+/** Bytes of the first segments; all later ones have the last size, which is emptied in 2 ms. */
+const SEGMENT_BYTES = [16 * 1024, 64 * 1024, 256 * 1024];
 const ENTRY_HEADER_BYTES = 8;
 const SIGN = 1 << 31;
 
