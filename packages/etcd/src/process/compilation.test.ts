@@ -17,3 +17,27 @@ test("versions of V8 count bytes or calls", () => {
     assert.match(thresholdsOf(version).flags.join(" "), /count/);
   }
 });
+
+test("a thread starts under V8's own flags, and the early ones come back behind it", () => {
+  const program = `
+    import { once } from "node:events";
+    import { setTimeout as sleep } from "node:timers/promises";
+    import { cachedDataVersionTag as tag } from "node:v8";
+    import { Worker } from "node:worker_threads";
+    import { optimiseEarly } from ${JSON.stringify(new URL("./compilation.js", import.meta.url))};
+    const own = tag();
+    optimiseEarly();
+    while (tag() === own) await sleep(10);
+    const early = tag();
+    const code = \`import { parentPort } from "node:worker_threads"; parentPort.postMessage(null);\`;
+    const thread = new Worker(code, { eval: true });
+    await once(process, "worker");
+    const during = tag();
+    await once(thread, "exit");
+    console.log(during === own, tag() === early);`;
+  const { stdout, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", program], {
+    encoding: "utf8",
+    timeout: 120_000,
+  });
+  assert.deepEqual({ stdout, stderr }, { stdout: "true true\n", stderr: "" });
+});
