@@ -20,6 +20,7 @@ import type { ServerSide } from "../tls/server-side.ts";
 import { TlsTerminator } from "../tls/terminator.ts";
 import { paceAccepts } from "./accept-pace.ts";
 import { HeldConnections } from "./held-connections.ts";
+import { listenQuickly } from "./quick-listen.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 
 /** Time to the first recognisable bytes of a connection, in milliseconds. */
@@ -124,14 +125,7 @@ export class ClientListener {
     if (path !== null) await removeStaleSocket(path);
     await new Promise<void>((resolve, reject) => {
       this.#server.once("error", reject);
-      const backlog = 4096;
-      const target =
-        path !== null
-          ? { path }
-          : this.#isPortShared
-            ? { fd: bindSharedPort({ host, port }), backlog }
-            : { host, port, backlog };
-      this.#server.listen(target, () => {
+      this.#server.once("listening", () => {
         this.#server.off("error", reject);
         paceAccepts(this.#server);
         this.#server.on("error", () => {
@@ -139,6 +133,11 @@ export class ClientListener {
         });
         resolve();
       });
+      const backlog = 4096;
+      if (path !== null) this.#server.listen({ path });
+      else if (this.#isPortShared)
+        this.#server.listen({ fd: bindSharedPort({ host, port }), backlog });
+      else listenQuickly(this.#server, { host, port, backlog });
     });
   }
 
