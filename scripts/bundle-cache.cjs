@@ -14,6 +14,7 @@ const { crc32 } = require("node:zlib");
 
 /** Of one build: for several versions of Node, or flags, that take turns. Further ones get none. */
 const MAX_CACHES = 8;
+/** Behind the compiled code: V8 copies all of that unless it begins at a multiple of 8. */
 const CHECKSUM_BYTES = 4;
 
 const codePath = __filename.replace(/\.cjs$/, ".code.cjs");
@@ -46,8 +47,8 @@ class CompiledCode {
     if (crc32 === undefined) return undefined;
     try {
       const file = fs.readFileSync(this.path);
-      const compiled = file.subarray(CHECKSUM_BYTES);
-      return file.readUInt32LE() === crc32(compiled) ? compiled : undefined;
+      const compiled = file.subarray(0, -CHECKSUM_BYTES);
+      return file.readUInt32LE(compiled.length) === crc32(compiled) ? compiled : undefined;
     } catch {
       return undefined;
     }
@@ -74,7 +75,7 @@ class CompiledCode {
       // Only a whole file gets the name that is looked for. Whoever may run the bundle may read it.
       const file = fs.openSync(partialPath, "wx", 0o600);
       try {
-        fs.writevSync(file, [checksum, compiled]);
+        fs.writevSync(file, [compiled, checksum]);
         fs.fchmodSync(file, fs.statSync(codePath).mode & 0o666);
         fs.fsyncSync(file);
       } finally {

@@ -82,11 +82,17 @@ export function processArguments(): string[] {
 export class ProcessTerminal implements Terminal {
   readonly env = process.env;
   readonly envNames: readonly string[] = Object.keys(process.env);
-  readonly isInteractive: boolean = isatty(2) && process.env["TERM"] !== "dumb";
   readonly #lines = new LineReader();
   /** All of stdin has been read into lines. */
   #hasEnded = false;
   #hiddenInput: HiddenInput | null = null;
+  #isInteractive: boolean | null = null;
+
+  /** Found out when it is first asked: most commands need not load `node:tty`. */
+  get isInteractive(): boolean {
+    this.#isInteractive ??= isatty(2) && process.env["TERM"] !== "dumb";
+    return this.#isInteractive;
+  }
 
   writeOut(data: string | Uint8Array): void {
     writeAll(1, data);
