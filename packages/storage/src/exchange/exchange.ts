@@ -40,8 +40,8 @@ import { exportedView } from "./exported-view.ts";
 /** Begins with `tmp`, so that every start removes what an interrupted import left. */
 const IMPORT_DIRECTORY = "tmp-import";
 /** A slice of work between two turns ends at the first of these. */
-const PAIRS_PER_SLICE = 1000;
-const BYTES_PER_SLICE = 1 << 20;
+const PAIRS_PER_SLICE = 500;
+const BYTES_PER_SLICE = 512 << 10;
 /** Bytes of an export after which it is synced, so that the last sync has little to do. */
 const BYTES_PER_SYNC = 16 << 20;
 /** A transaction of an import ends at the first of these. */
