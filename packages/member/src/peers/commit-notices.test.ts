@@ -50,6 +50,18 @@ test("the newest notice leaves when the first has waited its time, and the run i
   assert.equal(notices.sift([append(2n), notice(2n, 4)]).length, 2);
 });
 
+test("each notice of a run has the whole time to wait", () => {
+  const { time, late, notices } = afterPause(0);
+  notices.sift([notice(2n)]);
+  time.advance(COMMIT_NOTICE_WAIT_MS / 2);
+  notices.sift([append(2n), notice(2n, 2)]);
+  time.advance(COMMIT_NOTICE_WAIT_MS / 2);
+  assert.deepEqual(late, []);
+  time.advance(COMMIT_NOTICE_WAIT_MS / 2);
+  assert.deepEqual(late, [notice(2n, 2)]);
+  assert.equal(time.waitingCount, 0);
+});
+
 test("no other message overtakes a notice", () => {
   const { time, late, notices } = afterPause(0);
   const handover = message({ type: MsgTimeoutNow, to: 2n });

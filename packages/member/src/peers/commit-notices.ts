@@ -93,9 +93,21 @@ export class CommitNotices {
     follower.noticeMs ??= nowMs;
     if (!follower.isInRun || nowMs - follower.forwardedMs < FORWARDING_MEMORY_MS) return false;
     follower.waiting = append;
-    this.#timer ??= timers.after(COMMIT_NOTICE_WAIT_MS, this.flush);
+    this.#timer ??= timers.after(COMMIT_NOTICE_WAIT_MS, this.#onTimer);
     return true;
   }
+
+  /** The notice for which it was set may be gone, and a younger one waiting. */
+  readonly #onTimer = (): void => {
+    const { clock, timers } = this.#options;
+    let oldestMs = Number.POSITIVE_INFINITY;
+    for (const { waiting, noticeMs } of this.#followers.values()) {
+      if (waiting !== null) oldestMs = Math.min(oldestMs, noticeMs!);
+    }
+    const leftMs = oldestMs + COMMIT_NOTICE_WAIT_MS - clock.monotonicMs();
+    if (leftMs > 0 && Number.isFinite(leftMs)) this.#timer = timers.after(leftMs, this.#onTimer);
+    else this.flush();
+  };
 
   #add(id: bigint): Follower {
     const forwardedMs = Number.NEGATIVE_INFINITY;
