@@ -4,6 +4,7 @@ import { clientLibrariesScenario } from "./client-libraries.ts";
 import { callerScenarios } from "./first-callers.ts";
 import { growthScenario } from "./growth.ts";
 import { grpcProxyScenario } from "./grpc-proxy.ts";
+import { kubeApiserverScenario } from "./kube-apiserver.ts";
 import { kubernetesMixScenario } from "./kubernetes-mix.ts";
 import { largeReadScenarios } from "./large-reads.ts";
 import { longWorkScenario } from "./long-work.ts";
@@ -21,4 +22,5 @@ export const allScenarios: readonly Scenario[] = [
   growthScenario,
   tlsStormScenario,
   kubernetesMixScenario,
+  kubeApiserverScenario,
 ];

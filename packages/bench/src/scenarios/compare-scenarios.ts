@@ -1,7 +1,7 @@
 /** Runs scenarios against several servers in turn; rounds alternate the order of the servers. */
 
 import type { ServerCommand } from "@kvorum/testkit";
-import { type Figure, type Scenario, ScenarioSite, type SiteOptions } from "./scenario.ts";
+import { canRun, type Figure, type Scenario, ScenarioSite, type SiteOptions } from "./scenario.ts";
 
 export interface ScenarioMeasurement {
   readonly server: string;
@@ -20,6 +20,10 @@ export async function compareScenarios(
   const { servers, scenarios, rounds, log } = options;
   const measurements: ScenarioMeasurement[] = [];
   for (const scenario of scenarios) {
+    if (!canRun(scenario)) {
+      log(`${scenario.name}: left out, there is no ${scenario.needs} on PATH`);
+      continue;
+    }
     for (let round = 0; round < (scenario.runsOnce === true ? 1 : rounds); round++) {
       for (const command of round % 2 === 0 ? servers : [...servers].reverse()) {
         const site = new ScenarioSite({ ...options, command });

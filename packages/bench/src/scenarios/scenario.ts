@@ -5,7 +5,13 @@
  * side. To add one, write a file beside this one and list it in `all-scenarios.ts`.
  */
 
-import { Cluster, type MemberOptions, MemberProcess, type ServerCommand } from "@kvorum/testkit";
+import {
+  Cluster,
+  findProgram,
+  type MemberOptions,
+  MemberProcess,
+  type ServerCommand,
+} from "@kvorum/testkit";
 import { benchFlags } from "../comparison.ts";
 import { BusyLoops } from "./busy-loops.ts";
 
@@ -34,8 +40,14 @@ export interface Scenario {
   readonly name: string;
   /** It takes minutes, and its figures vary little: one round, however many the others have. */
   readonly runsOnce?: boolean;
+  /** A program that few machines have: without it on PATH the scenario is left out. */
+  readonly needs?: string;
   /** @throws LoadError on a wrong answer, which fails the whole comparison. */
   run(site: ScenarioSite): Promise<readonly Figure[]>;
+}
+
+export function canRun({ needs }: Scenario): boolean {
+  return needs === undefined || findProgram(needs) !== null;
 }
 
 export interface SiteOptions {

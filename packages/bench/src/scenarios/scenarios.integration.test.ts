@@ -3,11 +3,12 @@ import { test } from "node:test";
 import { kvorumServer, referenceServer } from "@kvorum/testkit";
 import { allScenarios } from "./all-scenarios.ts";
 import { compareScenarios } from "./compare-scenarios.ts";
+import { canRun } from "./scenario.ts";
 
 const servers = [kvorumServer(), referenceServer()].filter((one) => one !== null);
 const skip = servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false;
 
-for (const scenario of allScenarios) {
+for (const scenario of allScenarios.filter(canRun)) {
   test(`scenario "${scenario.name}" runs as small as can be`, { skip }, async () => {
     const measurements = await compareScenarios({
       // One server proves the scenario; the comparison itself is for the benchmark.

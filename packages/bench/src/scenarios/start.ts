@@ -1,16 +1,31 @@
-/** What it costs to start a member: matters where many start at once, or the machine is busy. */
+/**
+ * What it costs to start a member: matters where many start at once, or the machine is busy. And how long
+ * the `etcdctl` beside it takes for a get. No program in JavaScript is quicker than an empty `node`.
+ */
 
+import { execFile } from "node:child_process";
+import { existsSync } from "node:fs";
+import { devNull } from "node:os";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
 import { LoadError } from "../load-run.ts";
 import { processUsage } from "../process-usage.ts";
 import type { Figure, Scenario } from "./scenario.ts";
 
-const STARTS = 5;
+const STARTS = 10;
 
 export const startScenario: Scenario = {
   name: "start",
   async run(site) {
     const member = await site.startMember();
     const starts = site.options.isQuick ? 1 : STARTS;
+    const etcdctl = join(dirname(site.options.command.argv[0]), "etcdctl");
+    const hasEtcdctl = existsSync(etcdctl);
+    const get = () => tookMs(etcdctl, [`--endpoints=127.0.0.1:${member.clientPort}`, "get", "key"]);
+    // Its first start may compile it.
+    if (hasEtcdctl) await get();
+    let getMs = 0;
+    let emptyMs = 0;
     let cpuMs = 0;
     let elapsedMs = 0;
     // The first start has made the data directory; a restart is what happens again and again.
@@ -20,11 +35,26 @@ export const startScenario: Scenario = {
       if (usage === null) throw new LoadError(`the member died\n${member.output}`);
       cpuMs += usage.cpuMs;
       elapsedMs += member.lastStartMs;
+      if (hasEtcdctl) getMs += await get();
+      emptyMs += await tookMs(process.execPath, [devNull]);
     }
-    const figures: Figure[] = [
-      { name: "CPU until healthy", value: cpuMs / starts, unit: "ms", better: "less" },
-      { name: "time until healthy", value: elapsedMs / starts, unit: "ms", better: "less" },
+    const mean = (name: string, sumMs: number): Figure => ({
+      name,
+      value: sumMs / starts,
+      unit: "ms",
+      better: "less",
+    });
+    return [
+      mean("CPU until healthy", cpuMs),
+      mean("time until healthy", elapsedMs),
+      ...(hasEtcdctl ? [mean("etcdctl get", getMs)] : []),
+      mean("an empty node meanwhile", emptyMs),
     ];
-    return figures;
   },
 };
+
+async function tookMs(program: string, args: readonly string[]): Promise<number> {
+  const startMs = performance.now();
+  await promisify(execFile)(program, args);
+  return performance.now() - startMs;
+}
