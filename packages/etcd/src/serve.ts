@@ -15,6 +15,7 @@ import type { SurplusMember } from "./discovery/url-members.ts";
 import { isProxyDirectory } from "./http-proxy/proxy-directory.ts";
 import type { RunningProxy } from "./http-proxy/run-proxy.ts";
 import { optimiseEarly } from "./process/compilation.ts";
+import { collectStartGarbage } from "./process/first-collection.ts";
 import { listenErrorText } from "./process/listen-error.ts";
 import { applyNiceness } from "./process/priority.ts";
 import { standardStreams } from "./process/standard-streams.ts";
@@ -70,7 +71,10 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   });
   let server: RunningServer;
   try {
-    server = await startWithDiscovery(config, log, { preparing: () => manager.extendStart() });
+    server = await startWithDiscovery(config, log, {
+      preparing: () => manager.extendStart(),
+      awaitingLeader: collectStartGarbage,
+    });
   } catch (error) {
     if (isSurplus(error)) {
       log.info("discovery: cluster is full; going on as a proxy of it");

@@ -15,6 +15,8 @@ export interface Ports {
   readonly storage?: { readonly fileSystem: FileSystem; readonly engine: BackendEngine };
   /** See MemberWorld. */
   readonly preparing?: () => () => void;
+  /** Called at most once: the member is open, and serves nobody until it hears of a leader. */
+  readonly awaitingLeader?: () => void;
   /** Stands between a member and the others: for tests that cut them off. */
   readonly peers?: {
     readonly transport: (memberId: bigint, inner: PeerTransport) => PeerTransport;

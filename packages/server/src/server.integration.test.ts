@@ -6,8 +6,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
+import { freePorts } from "@kvorum/base/system";
 import { GrpcChannel, GrpcError, systemClock, systemTimers } from "@kvorum/http2";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
+import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 import { type RunningServer, startServer } from "./server.ts";
 import { testConfig, testLogger } from "./testing/test-server.ts";
 
@@ -212,3 +214,35 @@ test("a second member cannot use the directory of a running one", async (t) => {
   await running(t, dataDir);
   await assert.rejects(startServer(testConfig({ dataDir }), testLogger()), /lock/);
 });
+
+test("only a member that has to wait for a leader says so, once", async (t) => {
+  const urls = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const waiting: string[] = [];
+  const start = (name: string, flags: readonly string[]): Promise<RunningServer> => {
+    const config = testConfig({
+      dataDir: temporaryDirectory(t),
+      flags: [`--name=${name}`, ...flags],
+    });
+    return startServer(config, testLogger(), {
+      ...{ clock: systemClock, timers: systemTimers, storage: storageInMemory() },
+      awaitingLeader: () => void waiting.push(name),
+    });
+  };
+  const flagsOf = (url: string): string[] => [
+    `--listen-peer-urls=${url}`,
+    `--initial-advertise-peer-urls=${url}`,
+    `--initial-cluster=a=${urls[0]},b=${urls[1]}`,
+  ];
+  const servers = await Promise.all([
+    start("alone", []),
+    start("a", flagsOf(urls[0]!)),
+    start("b", flagsOf(urls[1]!)),
+  ]);
+  await Promise.all(servers.map((server) => server.stop()));
+  assert.deepEqual(waiting.sort(), ["a", "b"]);
+});
+
+function storageInMemory() {
+  const fileSystem = new MemoryFileSystem();
+  return { fileSystem, engine: memoryEngine({ fileSystem, timers: systemTimers }) };
+}

@@ -272,7 +272,9 @@ async function serve(
     const threshold = config.bootstrapDefragThresholdMegabytes * 2 ** 20;
     if (threshold > 0 && freeBytes >= threshold) await member.defragment();
     if (config.memoryMlock) lockStore(member, logger);
-    await member.start();
+    const started = member.start();
+    if (!member.hasLeader) ports.awaitingLeader?.();
+    await started;
     routeClients(logger, listeners, http2, edges);
     const stopWatching = watchLoop(member.loopHolds, { ...ports, files: linuxFiles });
     const stop = (): Promise<void> => {

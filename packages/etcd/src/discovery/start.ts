@@ -8,7 +8,7 @@ import type { Logger } from "@kvorum/telemetry";
 export function startWithDiscovery(
   config: ServerConfig,
   log: Logger,
-  ports: Pick<Ports, "preparing"> = {},
+  ports: Pick<Ports, "preparing" | "awaitingLeader"> = {},
 ): Promise<RunningServer> {
   return startServer(config, log, {
     ...ports,

@@ -1,0 +1,31 @@
+import assert from "node:assert/strict";
+import { spawnSync } from "node:child_process";
+import { test } from "node:test";
+
+/** What a new process prints, whose heap is its own. */
+function printedBy(program: string): string {
+  const module = JSON.stringify(new URL("./first-collection.js", import.meta.url));
+  const whole = `import { collectStartGarbage } from ${module};\n${program}`;
+  const { stdout, stderr } = spawnSync(process.execPath, ["--input-type=module", "-e", whole], {
+    encoding: "utf8",
+  });
+  assert.equal(stderr, "");
+  return stdout;
+}
+
+test("garbage is collected, and V8's flags are as before", () => {
+  const printed = printedBy(`
+    import { setImmediate as turn } from "node:timers/promises";
+    import { cachedDataVersionTag as tag } from "node:v8";
+    const [garbage, before] = [new WeakRef({}), tag()];
+    await turn();
+    console.log(collectStartGarbage(), garbage.deref(), tag() === before, globalThis.gc);`);
+  assert.equal(printed, "true undefined true undefined\n");
+});
+
+test("a large heap is left alone", () => {
+  const printed = printedBy(`
+    const kept = new Array(10_000_000).fill(0.5);
+    console.log(collectStartGarbage(), kept.length);`);
+  assert.equal(printed, "false 10000000\n");
+});
