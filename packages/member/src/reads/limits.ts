@@ -26,6 +26,9 @@ export const WAITING_READS = 10_000;
 /** Threads that read; one processor is left to the member. */
 export const READER_THREADS = 4;
 
+/** Of one thread, that a turn of the event loop takes: each may be a piece that is sent at once. */
+export const READER_MESSAGES_PER_TURN = 8;
+
 /** Records up to which a read does not wait for the start of the first thread, some 100 ms. */
 export const READS_BEFORE_THREAD_RECORDS = 10_000;
 

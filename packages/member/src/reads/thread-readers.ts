@@ -9,6 +9,7 @@ import type { Clock, Timers } from "@kvorum/base";
 import type { Backend, LentFile } from "@kvorum/storage";
 import type { RecordForm } from "@kvorum/store";
 import {
+  READER_MESSAGES_PER_TURN,
   READER_THREADS,
   READS_BEFORE_THREAD_RECORDS,
   READS_BUDGET_BYTES,
@@ -136,13 +137,15 @@ class ReaderThread {
   readonly #chunks = new MemberChunks();
   readonly #exited: Promise<void>;
   /**
-   * Taken once in a turn. Node hands over up to a thousand messages in one go, those that come meanwhile
+   * Taken once in a turn, a few at a time. Node hands over up to a thousand messages in one go, those that come meanwhile
    * too, and each piece that is sent makes the reader bring another.
    */
   readonly #inbox: FromReader[] = [];
+  readonly #timers: Timers;
   #nextId = 1;
 
   constructor(timers: Timers, ended: () => void) {
+    this.#timers = timers;
     const worker = this.#worker;
     let failure = new Error("a reader thread has ended");
     worker.on("message", (message: FromReader) => {
@@ -214,7 +217,9 @@ class ReaderThread {
   }
 
   readonly #takeInbox = (): void => {
-    for (const message of this.#inbox.splice(0)) this.#receive(message);
+    const messages = this.#inbox.splice(0, READER_MESSAGES_PER_TURN);
+    if (this.#inbox.length > 0) this.#timers.soon(this.#takeInbox);
+    for (const message of messages) this.#receive(message);
   };
 
   #receive(message: FromReader): void {
