@@ -23,6 +23,7 @@ import type { Gzip } from "../grpc/compression.ts";
 import { GrpcError } from "../grpc/error.ts";
 import type { Metadata } from "../grpc/metadata.ts";
 import { GrpcStatus } from "../grpc/status.ts";
+import { OutputPace } from "./output-pace.ts";
 import { type LinkOwner, LinkTick, SocketLink, TICK_MS } from "./socket-link.ts";
 import { zlibGzip } from "./zlib-gzip.ts";
 
@@ -113,6 +114,7 @@ export class GrpcChannel {
       clock: this.#clock,
       timers,
       pool: new BufferPool(),
+      pace: new OutputPace(timers),
       readBuffer: uninitialized(READ_BUFFER_BYTES),
       closeTimeoutMs: limits.closeTimeoutMs,
       flushLater: (link) => queueMicrotask(() => link.flush()),

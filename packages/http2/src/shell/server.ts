@@ -21,6 +21,7 @@ import type { HttpHandler } from "../grpc/http-stream.ts";
 import type { GrpcRoutes, Peer } from "../grpc/routes.ts";
 import { ServerConnection } from "../grpc/server-connection.ts";
 import { FlushQueue } from "./flush-queue.ts";
+import { OutputPace } from "./output-pace.ts";
 import { type LinkOwner, LinkTick, SocketLink, TICK_MS } from "./socket-link.ts";
 import { zlibGzip } from "./zlib-gzip.ts";
 
@@ -69,6 +70,7 @@ export class Http2Server {
       clock: this.#clock,
       timers: this.#timers,
       pool: new BufferPool(),
+      pace: new OutputPace(this.#timers),
       readBuffer: uninitialized(READ_BUFFER_BYTES),
       closeTimeoutMs: this.limits.closeTimeoutMs,
       flushLater: (link, isAnswer) => flushQueue.add(link, isAnswer),

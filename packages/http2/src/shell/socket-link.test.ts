@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { Socket } from "node:net";
-import { test } from "node:test";
+import { type TestContext, test } from "node:test";
 import { concatBytes } from "@kvorum/base";
 import { GrpcRoutes } from "../grpc/routes.ts";
 import {
@@ -28,7 +28,7 @@ class QuickSocket extends Socket {
   }
 }
 
-test("a large answer to a quick client leaves over several turns of the event loop", async (context) => {
+function largeAnswerServer(): Http2Server {
   const part = new Uint8Array(MIB / 4);
   const routes = new GrpcRoutes();
   routes.unary("/t.S/Large", (_request, call) => {
@@ -39,18 +39,42 @@ test("a large answer to a quick client leaves over several turns of the event lo
     call.respondInParts(16 * MIB);
     pump();
   });
+  routes.unary("/t.S/Small", (_request, call) => call.respond(new Uint8Array(100)));
+  return new Http2Server({ routes });
+}
+
+function ask(context: TestContext, server: Http2Server, path: string): QuickSocket {
   const socket = new QuickSocket();
   context.after(() => socket.destroy());
   const opening = [PREFACE, settings([4, 1 << 30]), windowUpdate(0, 1 << 30)];
   const request = [
-    headers(1, grpcFields("/t.S/Large")),
+    headers(1, grpcFields(path)),
     frame(DATA, END_STREAM, 1, message(new Uint8Array(0))),
   ];
-  new Http2Server({ routes }).accept(socket, concatBytes([...opening, ...request]));
+  server.accept(socket, concatBytes([...opening, ...request]));
+  return socket;
+}
+
+test("a large answer to a quick client leaves over several turns of the event loop", async (context) => {
+  const socket = ask(context, largeAnswerServer(), "/t.S/Large");
   for (let before = 0; before < 16 * MIB; ) {
     const turnBytes = socket.takenBytes - before;
     assert.ok(turnBytes > 0 && turnBytes < 2 * MIB, `${turnBytes} bytes in one turn`);
     before = socket.takenBytes;
     await new Promise((resolve) => setImmediate(resolve));
+  }
+});
+
+test("large answers to many quick clients take turns, and a small one waits for none", async (context) => {
+  const server = largeAnswerServer();
+  const sockets = Array.from({ length: 20 }, () => ask(context, server, "/t.S/Large"));
+  const taken = (): number[] => sockets.map(({ takenBytes }) => takenBytes);
+  const sum = (): number => taken().reduce((a, b) => a + b);
+  assert.ok(ask(context, server, "/t.S/Small").takenBytes > 100);
+  while (Math.min(...taken()) < 16 * MIB) {
+    const before = sum();
+    await new Promise((resolve) => setImmediate(resolve));
+    assert.ok(sum() > before && sum() - before < 4 * MIB, `${sum() - before} bytes in one turn`);
+    assert.ok(Math.max(...taken()) - Math.min(...taken()) < 3 * MIB, "one is far ahead");
   }
 });

@@ -15,18 +15,14 @@ import type { LimitName } from "../core/observer.ts";
 import type { BufferPool } from "../core/output-buffer.ts";
 import { ErrorCode } from "../core/protocol.ts";
 import { type TimerWheel, WheelTimer } from "../core/timer-wheel.ts";
-
-/**
- * Output that leaves in one go. Each write that the kernel takes at once makes room for the next, so a
- * peer that reads as fast as we write would keep the event loop for the whole of a large answer.
- */
-const TURN_OUTPUT_BYTES = 1 << 20;
+import type { OutputPace } from "./output-pace.ts";
 
 /** What a link needs of the server or channel that owns it. */
 export interface LinkOwner {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly pool: BufferPool;
+  readonly pace: OutputPace;
   /** Filled by each read, and handled before the next one. */
   readonly readBuffer: Uint8Array;
   readonly closeTimeoutMs: number;
@@ -234,12 +230,15 @@ export class SocketLink implements ConnectionHost {
   }
 
   #written(error: Error | null): void {
-    const bytes = this.#writing;
-    if (bytes === null) return;
-    if (this.#isWritingSync && error === null && this.#flushedBytes >= TURN_OUTPUT_BYTES) {
-      this.#owner.timers.soon(this.#onWriteDone);
-      return;
-    }
+    if (this.#writing === null) return;
+    const { pace } = this.#owner;
+    const inOneGoBytes = this.#isWritingSync ? this.#flushedBytes : 0;
+    if (error !== null || pace.admits(this.#writingBytes, inOneGoBytes)) this.#endWrite(error);
+    else pace.later(() => this.#endWrite(null));
+  }
+
+  #endWrite(error: Error | null): void {
+    const bytes = this.#writing!;
     const length = this.#writingBytes;
     this.#writing = null;
     this.#owner.pool.give(bytes);
