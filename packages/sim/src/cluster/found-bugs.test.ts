@@ -2,38 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { readWalSnapshots } from "@kvorum/storage";
-import { makePlan, type Plan } from "../run/plan.ts";
 import { calmDisk } from "../world/disk.ts";
-import { Network } from "../world/network.ts";
-import { Scheduler } from "../world/scheduler.ts";
-import { Trace } from "../world/trace.ts";
 import { setWalDefaults } from "../world/wal-settings.ts";
-import { SimulatedCluster, type SimulatedMember } from "./cluster.ts";
-
-function makeCluster(
-  membersCount: number,
-  changes: Partial<Plan["settings"]> = {},
-): { cluster: SimulatedCluster; scheduler: Scheduler; network: Network } {
-  const scheduler = new Scheduler();
-  const trace = new Trace(null);
-  const network: Network = new Network({ scheduler, trace, random: new SeededRandom(1) });
-  const cluster = new SimulatedCluster({
-    ...{ scheduler, trace, network, random: new SeededRandom(2) },
-    settings: { ...makePlan(1).settings, ...changes },
-    clientWire: { scheduler, delayMs: () => 1, streamWindowBytes: 65_536 },
-    progressNotifyIntervalMs: 5000,
-    clockOf: () => ({ rate: 1, monotonicStartMs: 0 }),
-    timerDelayMs: () => 0,
-    log: null,
-    opened: () => {},
-  });
-  cluster.found(membersCount);
-  return { cluster, scheduler, network };
-}
+import type { SimulatedMember } from "./cluster.ts";
+import { makeCluster } from "./stage.ts";
 
 test("Member stops although proposals wait for a leader that does not come", async () => {
   const undo = setWalDefaults(65_536);

@@ -2,30 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb, v3electionpb, v3lockpb } from "@kvorum/proto";
-import { makePlan } from "../run/plan.ts";
-import { Network } from "../world/network.ts";
-import { Scheduler } from "../world/scheduler.ts";
-import { Trace } from "../world/trace.ts";
+import type { Scheduler } from "../world/scheduler.ts";
 import { setWalDefaults } from "../world/wal-settings.ts";
-import { SimulatedCluster, type SimulatedMember } from "./cluster.ts";
+import type { SimulatedCluster, SimulatedMember } from "./cluster.ts";
+import { makeCluster } from "./stage.ts";
 
 async function threeMembers(): Promise<{ cluster: SimulatedCluster; scheduler: Scheduler }> {
-  const scheduler = new Scheduler();
-  const trace = new Trace(null);
-  const cluster = new SimulatedCluster({
-    ...{ scheduler, trace, random: new SeededRandom(2) },
-    network: new Network({ scheduler, trace, random: new SeededRandom(1) }),
-    settings: makePlan(1).settings,
-    clientWire: { scheduler, delayMs: () => 1, streamWindowBytes: 65_536 },
-    progressNotifyIntervalMs: 5000,
-    clockOf: () => ({ rate: 1, monotonicStartMs: 0 }),
-    timerDelayMs: () => 0,
-    log: null,
-    opened: () => {},
-  });
-  cluster.found(3);
+  const { cluster, scheduler } = makeCluster(3);
   for (const member of cluster.members) cluster.start(member);
   await scheduler.run(10_000);
   return { cluster, scheduler };

@@ -55,7 +55,7 @@ export interface PlanShares {
 }
 
 /** Every range of two keys is a large read then, which takes many turns. */
-const tinyReads: Pick<Plan["settings"], "readSizes" | "jobSliceMs"> = {
+export const tinyReads: Pick<Plan["settings"], "readSizes" | "jobSliceMs"> = {
   readSizes: {
     ...{ smallKeys: 1, smallBytes: 100, smallCountKeys: 1, sliceKeys: 1 },
     ...{ firstListRecords: 1, listRecords: 2, indexAnswerKeys: 3, pieceBytes: 60 },

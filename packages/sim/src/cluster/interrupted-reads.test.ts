@@ -1,0 +1,224 @@
+/**
+ * Large reads at a slow follower, one begun after the other, so that whatever strikes the member meets
+ * some that wait, some that walk the index and some that fetch records.
+ */
+
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
+import { authpb, errorTable, etcdserverpb } from "@kvorum/proto";
+import { tinyReads } from "../run/plan.ts";
+import { setWalDefaults } from "../world/wal-settings.ts";
+import type { CallMetadata } from "./calls.ts";
+import type { SimulatedMember } from "./cluster.ts";
+import { makeCluster } from "./stage.ts";
+
+const KEYS = 40;
+const ALL = { key: utf8ToBytes("k"), rangeEnd: utf8ToBytes("l") };
+const READS = 12;
+const READ_GAP_MS = 15;
+/** Of each event at the follower. */
+const EVENT_COST_MS = 1;
+
+after(setWalDefaults(65_536));
+
+interface Outcome {
+  answer: Uint8Array | null;
+  error: string | null;
+}
+
+class Story {
+  readonly stage: ReturnType<typeof makeCluster>;
+  readonly #puts: { key: string; value: string; revision: number }[] = [];
+  leader!: SimulatedMember;
+  follower!: SimulatedMember;
+
+  private constructor(stepKeys: number) {
+    this.stage = makeCluster(3, {
+      ...tinyReads,
+      readSizes: { ...tinyReads.readSizes, sliceKeys: stepKeys, listRecords: 2 * stepKeys },
+      ...{ snapshotCount: 10, snapshotCatchUpEntries: 5, quotaBackendBytes: 0 },
+    });
+  }
+
+  /** @param stepKeys - of one step of a walk through the index */
+  static async begin(stepKeys = 1): Promise<Story> {
+    const story = new Story(stepKeys);
+    const { cluster } = story.stage;
+    for (const member of cluster.members) cluster.start(member);
+    await story.pass(10_000);
+    story.leader = cluster.leader()!;
+    story.follower = cluster.members.find((member) => member !== story.leader)!;
+    await story.putAll("old");
+    await story.pass(1000);
+    return story;
+  }
+
+  get revision(): number {
+    return this.#puts.at(-1)!.revision;
+  }
+
+  async pass(ms: number, isOver: () => boolean = () => false): Promise<void> {
+    await this.stage.scheduler.run(this.stage.scheduler.nowMs + ms, { isOver });
+  }
+
+  async until(isReached: () => boolean): Promise<void> {
+    await this.pass(30_000, isReached);
+    assert.ok(isReached(), `never: ${String(isReached)}`);
+  }
+
+  #send(member: SimulatedMember, name: string, request: object, metadata: CallMetadata): Outcome {
+    const method = etcdserverpb.methods.find((one) => one.method === name)!;
+    const outcome: Outcome = { answer: null, error: null };
+    this.stage.cluster.connect(member)!.unary(
+      method.path,
+      method.request.encode(request),
+      { timeoutMs: null, metadata },
+      {
+        answered: (answer) => Object.assign(outcome, { answer }),
+        failed: ({ message }) => Object.assign(outcome, { error: message }),
+        lost: (error) => Object.assign(outcome, { error }),
+      },
+    );
+    return outcome;
+  }
+
+  /** At the leader; it has to succeed. */
+  async ask(name: string, request: object, metadata: CallMetadata = {}): Promise<Uint8Array> {
+    const outcome = this.#send(this.leader, name, request, metadata);
+    await this.until(() => !isOpen(outcome));
+    assert.equal(outcome.error, null);
+    return outcome.answer!;
+  }
+
+  async put(key: string, value: string): Promise<void> {
+    const answer = await this.ask("Put", { key: utf8ToBytes(key), value: utf8ToBytes(value) });
+    const { revision } = etcdserverpb.decodePutResponse(answer).header!;
+    this.#puts.push({ key, value, revision });
+  }
+
+  async putAll(value: string): Promise<void> {
+    for (let i = 0; i < KEYS; i++) await this.put(`k${100 + i}`, value);
+  }
+
+  beginRead(metadata: CallMetadata = {}): Outcome {
+    this.stage.cluster.slow(this.follower, EVENT_COST_MS);
+    return this.#send(this.follower, "Range", { ...ALL, serializable: true }, metadata);
+  }
+
+  async beginReads(metadata: CallMetadata = {}): Promise<Outcome[]> {
+    const reads: Outcome[] = [];
+    for (let i = 0; i < READS; i++) {
+      reads.push(this.beginRead(metadata));
+      await this.pass(READ_GAP_MS);
+    }
+    return reads;
+  }
+
+  /** Waits for all; every answer is the whole range as it was at the answer's revision. */
+  async judge(reads: readonly Outcome[]): Promise<void> {
+    await this.until(() => !reads.some(isOpen));
+    for (const { answer } of reads) {
+      if (answer === null) continue;
+      const { header, kvs, count } = etcdserverpb.decodeRangeResponse(answer);
+      const then = this.#puts.filter(({ revision }) => revision <= header!.revision);
+      assert.deepEqual(
+        kvs.map(({ key, value }) => [bytesToUtf8(key), bytesToUtf8(value)]),
+        [...new Map(then.map(({ key, value }) => [key, value]))],
+      );
+      assert.equal(count, KEYS);
+    }
+    assert.deepEqual(this.stage.cluster.violations, []);
+  }
+}
+
+function isOpen({ answer, error }: Outcome): boolean {
+  return answer === null && error === null;
+}
+
+/** Undefined for a read that failed. */
+function revisionOf({ answer }: Outcome): number | undefined {
+  return answer === null ? undefined : etcdserverpb.decodeRangeResponse(answer).header!.revision;
+}
+
+test("reads that a compaction overtakes answer with all that their revision had", async () => {
+  const story = await Story.begin();
+  const before = story.revision;
+  const reads = await story.beginReads();
+  await story.put(`k${100 + KEYS - 1}`, "new");
+  await story.ask("Compact", { revision: story.revision });
+  await story.until(() => story.follower.member!.store.compactRevision === story.revision);
+  const overtaken = reads.filter(isOpen);
+  await story.judge(reads);
+  assert.deepEqual(new Set(overtaken.map(revisionOf)), new Set([before, story.revision]));
+});
+
+for (const [doing, stepKeys, store] of [
+  ["walk the index", 1, "new"],
+  ["fetch records", 10 * KEYS, "old"],
+] as const) {
+  test(`reads that ${doing} when a snapshot comes answer from the ${store} store`, async () => {
+    const story = await Story.begin(stepKeys);
+    const { cluster, network } = story.stage;
+    for (const { name } of cluster.members) network.cut(name, story.follower.name);
+    const before = story.revision;
+    await story.putAll("new");
+    await story.pass(1000);
+    network.healAll();
+    const revision = (): number => story.follower.member!.store.revision;
+    const reads: Outcome[] = [];
+    while (revision() === before) {
+      assert.ok(reads.length < 1000, "no snapshot comes");
+      reads.push(story.beginRead());
+      await story.pass(READ_GAP_MS, () => revision() > before);
+    }
+    assert.equal(revision(), story.revision, "it catches up by the log");
+    const oldest = reads.find(isOpen)!;
+    await story.judge(reads);
+    assert.ok(reads.every(({ error }) => error === null));
+    assert.equal(revisionOf(oldest), store === "old" ? before : story.revision);
+  });
+}
+
+test("reads whose permission is taken away give nothing from then on", async () => {
+  const story = await Story.begin();
+  const password = "secret";
+  for (const name of ["root", "reader"]) {
+    await story.ask("UserAdd", { name, password });
+    await story.ask("RoleAdd", { name });
+    await story.ask("UserGrantRole", { user: name, role: name });
+  }
+  const perm = { permType: authpb.PermissionType.READ, ...ALL };
+  await story.ask("RoleGrantPermission", { name: "reader", perm });
+  await story.ask("AuthEnable", {});
+  const logIn = async (name: string): Promise<CallMetadata> => {
+    const answer = await story.ask("Authenticate", { name, password });
+    return { token: etcdserverpb.decodeAuthenticateResponse(answer).token };
+  };
+  const [root, reader] = [await logIn("root"), await logIn("reader")];
+  await story.pass(1000);
+  const reads = await story.beginReads(reader);
+  await story.until(() => reads.some(({ answer }) => answer !== null));
+  await story.ask("RoleRevokePermission", { role: "reader", ...ALL }, root);
+  const { appliedIndex } = story.leader.member!.store;
+  await story.until(() => story.follower.member!.store.appliedIndex >= appliedIndex);
+  // What has left by then is on the wire for a moment.
+  await story.pass(2 * EVENT_COST_MS);
+  const overtaken = reads.filter(isOpen);
+  await story.judge(reads);
+  assert.ok(overtaken.length > 0);
+  const refusals: string[] = [errorTable.PermissionDenied.text, errorTable.AuthOldRevision.text];
+  for (const { error } of overtaken) assert.ok(refusals.includes(error!), String(error));
+});
+
+test("a member that stops in the middle of reads ends them all, and leaves no timer", async () => {
+  const story = await Story.begin();
+  const reads = await story.beginReads();
+  let hasStopped = false;
+  story.stage.cluster.stop(story.follower, () => {
+    hasStopped = true;
+  });
+  await story.until(() => hasStopped);
+  await story.judge(reads);
+  assert.ok(reads.some(({ error }) => error !== null));
+});

@@ -1,0 +1,29 @@
+/** A cluster on a calm network, for tests that tell a story of their own. Nobody is started yet. */
+
+import { SeededRandom } from "@kvorum/base";
+import { makePlan, type Plan } from "../run/plan.ts";
+import { Network } from "../world/network.ts";
+import { Scheduler } from "../world/scheduler.ts";
+import { Trace } from "../world/trace.ts";
+import { SimulatedCluster } from "./cluster.ts";
+
+export function makeCluster(
+  membersCount: number,
+  changes: Partial<Plan["settings"]> = {},
+): { cluster: SimulatedCluster; scheduler: Scheduler; network: Network } {
+  const scheduler = new Scheduler();
+  const trace = new Trace(null);
+  const network: Network = new Network({ scheduler, trace, random: new SeededRandom(1) });
+  const cluster = new SimulatedCluster({
+    ...{ scheduler, trace, network, random: new SeededRandom(2) },
+    settings: { ...makePlan(1).settings, ...changes },
+    clientWire: { scheduler, delayMs: () => 1, streamWindowBytes: 65_536 },
+    progressNotifyIntervalMs: 5000,
+    clockOf: () => ({ rate: 1, monotonicStartMs: 0 }),
+    timerDelayMs: () => 0,
+    log: null,
+    opened: () => {},
+  });
+  cluster.found(membersCount);
+  return { cluster, scheduler, network };
+}
