@@ -5,10 +5,10 @@ import { test } from "node:test";
 import { etcdserverpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { readWalSnapshots } from "@kvorum/storage";
+import { makeCluster } from "../testing/stage.ts";
 import { calmDisk } from "../world/disk.ts";
 import { setWalDefaults } from "../world/wal-settings.ts";
 import type { SimulatedMember } from "./cluster.ts";
-import { makeCluster } from "./stage.ts";
 
 test("Member stops although proposals wait for a leader that does not come", async () => {
   const undo = setWalDefaults(65_536);

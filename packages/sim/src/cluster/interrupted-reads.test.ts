@@ -8,10 +8,10 @@ import { after, test } from "node:test";
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
 import { authpb, errorTable, etcdserverpb } from "@kvorum/proto";
 import { tinyReads } from "../run/plan.ts";
+import { makeCluster } from "../testing/stage.ts";
 import { setWalDefaults } from "../world/wal-settings.ts";
 import type { CallMetadata } from "./calls.ts";
 import type { SimulatedMember } from "./cluster.ts";
-import { makeCluster } from "./stage.ts";
 
 const KEYS = 40;
 const ALL = { key: utf8ToBytes("k"), rangeEnd: utf8ToBytes("l") };

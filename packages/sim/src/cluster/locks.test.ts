@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdserverpb, v3electionpb, v3lockpb } from "@kvorum/proto";
+import { makeCluster } from "../testing/stage.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import { setWalDefaults } from "../world/wal-settings.ts";
 import type { SimulatedCluster, SimulatedMember } from "./cluster.ts";
-import { makeCluster } from "./stage.ts";
 
 async function threeMembers(): Promise<{ cluster: SimulatedCluster; scheduler: Scheduler }> {
   const { cluster, scheduler } = makeCluster(3);

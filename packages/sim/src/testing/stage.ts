@@ -1,11 +1,11 @@
 /** A cluster on a calm network, for tests that tell a story of their own. Nobody is started yet. */
 
 import { SeededRandom } from "@kvorum/base";
+import { SimulatedCluster } from "../cluster/cluster.ts";
 import { makePlan, type Plan } from "../run/plan.ts";
 import { Network } from "../world/network.ts";
 import { Scheduler } from "../world/scheduler.ts";
 import { Trace } from "../world/trace.ts";
-import { SimulatedCluster } from "./cluster.ts";
 
 export function makeCluster(
   membersCount: number,
