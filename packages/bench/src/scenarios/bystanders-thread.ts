@@ -11,6 +11,7 @@ import { LoadError } from "../load-run.ts";
 import { type Figure, latencyFigures } from "./scenario.ts";
 
 const PAUSE_MS = 20;
+const TICK_MS = 10;
 /** Only a hang takes so long. */
 const LIMIT_MS = 60_000;
 
@@ -77,11 +78,22 @@ async function probeMeanwhile(port: number, over: AbortSignal): Promise<Figure[]
   return [{ name: "longest /livez", value: longestMs, unit: "ms", better: "less" }];
 }
 
+/** No answer is seen sooner than this thread runs again; virtual machines stand still now and then. */
+async function ownPauses(_port: number, over: AbortSignal): Promise<Figure[]> {
+  let longestMs = 0;
+  do {
+    const startMs = performance.now();
+    await sleep(TICK_MS);
+    longestMs = Math.max(longestMs, performance.now() - startMs - TICK_MS);
+  } while (!over.aborted);
+  return [{ name: "longest pause of the client", value: longestMs, unit: "ms", better: "less" }];
+}
+
 const end = new AbortController();
 parentPort!.once("message", () => end.abort());
 // The first one loads this thread's HTTP client.
 await probe(workerData as number);
-const working = [watchMeanwhile, probeMeanwhile].map((work) =>
+const working = [watchMeanwhile, probeMeanwhile, ownPauses].map((work) =>
   work(workerData as number, end.signal),
 );
 parentPort!.postMessage(null);
