@@ -38,12 +38,16 @@ function filter(plan: FaultPlan): string[] {
   ];
 }
 
+/** Of standard output or error, by koffi when a process ends. A member loads that on a busy machine. */
+const STREAM_SYNC = /^fsync\([12]\)/;
+
 /** The faults that a log of strace tells of, in its order. */
 function readFaults(logPath: string): InjectedFault[] {
   const faults: InjectedFault[] = [];
   for (const line of readFileSync(logPath, "utf8").split("\n")) {
     const match = /^\d+ +(\d+\.\d+) (.*)\((INJECTED|DELAYED)\)$/.exec(line);
-    if (match !== null) faults.push({ atMs: Number(match[1]) * 1000, text: match[2]!.trim() });
+    if (match === null || STREAM_SYNC.test(match[2]!)) continue;
+    faults.push({ atMs: Number(match[1]) * 1000, text: match[2]!.trim() });
   }
   return faults;
 }
