@@ -13,6 +13,9 @@ import type { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { COMMIT_NOTICE_WAIT_MS, FORWARDING_MEMORY_MS } from "../limits.ts";
 
+/** Timers count whole milliseconds: a notice with less time left does not wait for another one. */
+const LEAST_WAIT_MS = 0.5;
+
 interface Follower {
   waiting: raftpb.Message | null;
   /** When raft gave the first notice that no entries have followed; null without one. */
@@ -105,8 +108,8 @@ export class CommitNotices {
       if (waiting !== null) oldestMs = Math.min(oldestMs, noticeMs!);
     }
     const leftMs = oldestMs + COMMIT_NOTICE_WAIT_MS - clock.monotonicMs();
-    if (leftMs > 0 && Number.isFinite(leftMs)) this.#timer = timers.after(leftMs, this.#onTimer);
-    else this.flush();
+    if (leftMs < LEAST_WAIT_MS || !Number.isFinite(leftMs)) this.flush();
+    else this.#timer = timers.after(leftMs, this.#onTimer);
   };
 
   #add(id: bigint): Follower {
