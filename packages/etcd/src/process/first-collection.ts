@@ -8,7 +8,7 @@ const MAX_HEAP_BYTES = 32 << 20;
 
 /**
  * What a start leaves behind is copied twice and marked once, as soon as the first requests have filled
- * the young generation. One collection does that in a quarter of the time. False: there was none.
+ * the young generation. One collection does that in a third of the time. False: there was none.
  */
 export function collectStartGarbage(): boolean {
   if (getHeapStatistics().used_heap_size > MAX_HEAP_BYTES) return false;

@@ -6,8 +6,9 @@
 
 import type { Timers } from "@kvorum/base";
 
-/** Of one connection in one go, and of all that share a pace in one turn: a millisecond or two. */
+/** Of one connection in one go. */
 const LINK_BYTES = 1 << 20;
+/** Of all connections that share a pace, in one turn: a millisecond or two. */
 const TURN_BYTES = 2 << 20;
 /** Shorter writes are answers and events, which never wait for the long output of others. */
 const LONG_WRITE_BYTES = 64 << 10;

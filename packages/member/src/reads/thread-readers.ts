@@ -137,8 +137,8 @@ class ReaderThread {
   readonly #chunks = new MemberChunks();
   readonly #exited: Promise<void>;
   /**
-   * Taken once in a turn, a few at a time. Node hands over up to a thousand messages in one go, those that come meanwhile
-   * too, and each piece that is sent makes the reader bring another.
+   * Taken once in a turn, a few at a time. Node hands over up to a thousand messages in one go,
+   * those that come meanwhile too, and each piece that is sent makes the reader bring another.
    */
   readonly #inbox: FromReader[] = [];
   readonly #timers: Timers;

@@ -1,6 +1,6 @@
 /**
  * `Server.listen` loads `node:cluster`, and with it `child_process`, `dgram` and `dns`: a twentieth of a
- * member's start. An address needs none of them.
+ * member's start. An address needs none of them, and `localhost` only the last.
  */
 
 import { lookup } from "node:dns";
