@@ -1,48 +1,43 @@
-// npm test: installs, builds, checks the house rules and runs every test.
-// npm test -- NAME...: the tests of these packages, without the house rules (npm run check).
+// npm test: installs, builds, runs the checks and then the tests. See test-selection.mjs for the
+// arguments.
 //
-// Unit tests run first, several files of a package in one process: to load a package's modules takes
-// longer than most of its tests. Tests that start processes (*.integration.test.js) follow, each file
-// by itself and two at a time, the longest first: a long one that begins last would run alone. The
-// simulator needs a processor and no real time, so it runs beside all of them, on what they leave. After
-// it come those that only build and install, or compare answers whenever they get them.
-// --unit leaves the integration tests out.
+// Unit tests run first, several files of a package per process, because loading a package takes
+// longer than most of its tests. Integration tests (*.integration.test.ts) start processes; they follow,
+// one file per process and two at a time, longest first. Tests that do not depend on real time, such as
+// the simulator, run in the background at a lower priority throughout.
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { constants, setPriority } from "node:os";
 import { join, relative, sep } from "node:path";
 import { pathToFileURL } from "node:url";
 import { installAndBuild, root, run, setExtraAuthoritiesAside } from "./setup.mjs";
+import { isIntegrationTest, SelectionError, selectTests, USAGE } from "./test-selection.mjs";
 
-const args = process.argv.slice(2);
-const wanted = args.filter((arg) => !arg.startsWith("--"));
-const unitOnly = args.includes("--unit");
+function readArguments() {
+  try {
+    return selectTests(root, process.argv.slice(2), process.env.INIT_CWD);
+  } catch (error) {
+    if (!(error instanceof SelectionError)) throw error;
+    console.error(`npm test: ${error.message}\n\n${USAGE}`);
+    process.exit(2);
+  }
+}
+
+const { files: all, namePattern, runsChecks, wantsHelp } = readArguments();
+if (wantsHelp) {
+  console.log(USAGE);
+  process.exit(0);
+}
 
 installAndBuild();
 setExtraAuthoritiesAside();
-if (wanted.length === 0) run(process.execPath, [join(root, "scripts", "check.mjs")]);
+if (runsChecks) run(process.execPath, [join(root, "scripts", "check.mjs")]);
 
-/** The built form of each test in the sources: what an older build left behind is not run. */
-function testFiles() {
-  const files = [];
-  for (const name of readdirSync(join(root, "packages"))) {
-    if (wanted.length > 0 && !wanted.includes(name)) continue;
-    const source = join(root, "packages", name, "src");
-    if (!existsSync(source)) continue;
-    for (const file of readdirSync(source, { recursive: true })) {
-      if (!file.endsWith(".test.ts")) continue;
-      files.push(join(root, "packages", name, "dist", file.replace(/ts$/, "js")));
-    }
-  }
-  return files.sort();
-}
-
-const all = testFiles();
-const integration = all.filter((file) => file.endsWith(".integration.test.js"));
-/** Integration tests that no slow machine can disturb, in the order in which they run. */
-const UNHURRIED = [
+const integration = all.filter(isIntegrationTest);
+/** Integration tests that do not depend on real time, in the order in which they run. */
+const BACKGROUND = [
   "run/many-seeds",
   "release/npm-package",
   "faults/bad-requests",
@@ -51,27 +46,30 @@ const UNHURRIED = [
   "differential/differential",
   "dist/gateway-golden",
 ];
-const unhurried = UNHURRIED.flatMap((name) =>
+const background = BACKGROUND.flatMap((name) =>
   integration.filter((file) => file.endsWith(`/${name}.integration.test.js`)),
 );
 const unit = all.filter((file) => !integration.includes(file));
 
-/** For a test, and for a whole file. Only a hang takes so long, however busy the machine is. */
-const TEST_TIMEOUT_MS = 3_600_000;
+/** Timeout for a test and for a whole file. The slowest file takes about three minutes. */
+const TEST_TIMEOUT_MS = 10 * 60_000;
+/** Background tests get only the CPU time that the other tests leave. */
+const BACKGROUND_TIMEOUT_MS = 20 * 60_000;
 
-const FILES_OF_A_GROUP = 12;
+const FILES_PER_GROUP = 12;
 
-const folder = join(root, "node_modules", ".cache", "kvorum-tests");
-rmSync(folder, { recursive: true, force: true });
-mkdirSync(folder, { recursive: true });
+const cache = join(root, "node_modules", ".cache");
+mkdirSync(cache, { recursive: true });
+const folder = mkdtempSync(join(cache, "kvorum-tests-"));
+process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
 
-/** Files that import up to a dozen tests of one package each. */
+/** Writes entry files that each import up to FILES_PER_GROUP test files of one package. */
 function grouped(files) {
   const groups = [];
   let last = { name: "", count: 0, lines: [] };
   for (const file of files) {
     const [name] = relative(join(root, "packages"), file).split(sep);
-    if (name !== last.name || last.lines.length === FILES_OF_A_GROUP) {
+    if (name !== last.name || last.lines.length === FILES_PER_GROUP) {
       last = { name, count: name === last.name ? last.count + 1 : 1, lines: [] };
       groups.push(last);
     }
@@ -95,13 +93,13 @@ const LONGEST = [
   "etcdutl/dist/take-over",
 ];
 
-/** Files that import one test each; the runner of Node takes them by their names. */
+/** Writes one numbered entry file per test file, because the runner sorts files by name. */
 function ordered(files, lane) {
-  const place = (file) => {
+  const rank = (file) => {
     const at = LONGEST.findIndex((name) => file.endsWith(`/${name}.integration.test.js`));
     return at === -1 ? LONGEST.length : at;
   };
-  const sorted = files.toSorted((a, b) => place(a) - place(b));
+  const sorted = files.toSorted((a, b) => rank(a) - rank(b));
   return sorted.map((file, i) => {
     const path = join(folder, `${lane}-${String(i).padStart(3, "0")}.mjs`);
     writeFileSync(path, `import ${JSON.stringify(pathToFileURL(file).href)};\n`);
@@ -109,37 +107,56 @@ function ordered(files, lane) {
   });
 }
 
+const total = { passed: 0, failed: 0, skipped: 0 };
+
 /**
- * Runs files under the runner of Node. Resolves with its exit code.
- * @param options.isBeside - with what others leave of the processors; its output comes in one piece.
+ * Runs files with the Node.js test runner, adds the results to `total` and returns its exit code.
+ * @param options.inBackground - run at a lower priority and print the output after the last test.
  */
-async function runTests(files, concurrency, { isBeside = false } = {}) {
+async function runTests(files, concurrency, { inBackground = false } = {}) {
   if (files.length === 0) return 0;
+  const countsFile = `${files[0]}.counts`;
   const runner = spawn(
     process.execPath,
     [
-      ...["--test", `--test-concurrency=${concurrency}`, "--test-reporter=spec"],
-      // A test that hangs is to be named, not waited for.
-      ...[`--test-timeout=${TEST_TIMEOUT_MS}`, ...files],
+      "--test",
+      `--test-concurrency=${concurrency}`,
+      `--test-timeout=${inBackground ? BACKGROUND_TIMEOUT_MS : TEST_TIMEOUT_MS}`,
+      "--test-reporter=spec",
+      "--test-reporter-destination=stdout",
+      `--test-reporter=${new URL("test-counter.mjs", import.meta.url)}`,
+      `--test-reporter-destination=${countsFile}`,
+      ...(namePattern === undefined ? [] : [`--test-name-pattern=${namePattern}`]),
+      ...files,
     ],
-    { cwd: root, stdio: isBeside ? ["ignore", "pipe", "inherit"] : "inherit" },
+    { cwd: root, stdio: inBackground ? ["ignore", "pipe", "inherit"] : "inherit" },
   );
   const output = [];
-  if (isBeside) {
+  if (inBackground) {
     setPriority(runner.pid, constants.priority.PRIORITY_BELOW_NORMAL);
-    runner.stdout.on("data", (piece) => output.push(piece));
+    runner.stdout.on("data", (chunk) => output.push(chunk));
   }
   const [status] = await once(runner, "close");
   process.stdout.write(Buffer.concat(output));
-  return status ?? 1;
+  if (status === null) return 1;
+  const counts = JSON.parse(readFileSync(countsFile, "utf8"));
+  for (const outcome of Object.keys(total)) total[outcome] += counts[outcome];
+  return status;
 }
 
-const beside = unitOnly ? 0 : runTests(ordered(unhurried, "unhurried"), 1, { isBeside: true });
+const foreground = integration.filter((file) => !background.includes(file));
+const backgroundRun = runTests(ordered(background, "background"), 1, {
+  inBackground: foreground.length + unit.length > 0,
+});
 console.log(`unit tests: ${unit.length} files`);
 const statuses = [await runTests(grouped(unit), 2)];
-if (!unitOnly) {
-  console.log(`integration tests: ${integration.length} files`);
-  const others = integration.filter((file) => !unhurried.includes(file));
-  statuses.push(await runTests(ordered(others, "integration"), 2), await beside);
+console.log(`integration tests: ${integration.length} files`);
+statuses.push(await runTests(ordered(foreground, "integration"), 2), await backgroundRun);
+
+console.log(`${total.passed} passed, ${total.failed} failed, ${total.skipped} skipped`);
+if (total.passed + total.failed + total.skipped === 0) {
+  const reason = namePattern === undefined ? "" : ` matches --name ${JSON.stringify(namePattern)}`;
+  console.error(`npm test: no test in the selected files${reason}`);
+  statuses.push(1);
 }
 process.exitCode = statuses.find((status) => status !== 0) ?? 0;
