@@ -130,7 +130,9 @@ if (isStale()) {
   const outputs = new Map(outputFiles.map(({ path, text }) => [path, text]));
   const write = async (path) => {
     const { text, places } = await shrink({
-      ...{ code: outputs.get(path), map: outputs.get(`${path}.map`), head },
+      code: outputs.get(path),
+      map: outputs.get(`${path}.map`),
+      head,
       nameOf: (source) => resolve(target, source).slice(root.length),
     });
     const build = createHash("sha256").update(text).digest("hex").slice(0, unknownBuild.length);

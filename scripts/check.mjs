@@ -207,6 +207,9 @@ for (const name of readdirSync(join(root, "packages"))) {
     if (/\b(?:TODO|FIXME|XXX|HACK)\b(?!\(#\d+\))/.test(raw))
       report(file, "a marker without an issue number");
     if (/\b(?:test|it|describe)\.(?:only|skip|todo)\b/.test(text)) report(file, "a narrowed test");
+    if (/\.\.\.\{/.test(text)) {
+      report(file, "spreading an object literal disables the check for excess properties");
+    }
   }
 
   for (const circle of fileCircles(imports)) {

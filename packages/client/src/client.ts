@@ -238,7 +238,8 @@ export class Client {
       call: (path, request, timeoutMs) =>
         picked.channel.unary(path, request, {
           metadata: this.#metadata(options),
-          ...{ timeoutMs, signal: options.signal ?? null },
+          timeoutMs,
+          signal: options.signal ?? null,
         }),
       classify: (failure) => {
         const error = this.#classify(failure, deadlineMs, options.signal);

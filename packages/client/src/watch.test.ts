@@ -165,7 +165,8 @@ test("a notification between the parts of a response does not stand for the rest
   first.deliver(created(0n));
   first.deliver(
     pb.encodeWatchResponse({
-      ...{ header: { revision: 6 }, fragment: true },
+      header: { revision: 6 },
+      fragment: true,
       events: [{ kv: { key: bytes("a"), modRevision: 6 } }],
     }),
   );
@@ -391,7 +392,8 @@ test("WatchConnection.watch() puts split responses together, and forgets half of
   assert.equal(requests(first)[0]!.createRequest?.fragment, true);
   const part = (sub: string, fragment: boolean) =>
     pb.encodeWatchResponse({
-      ...{ header: { revision: 7 }, fragment },
+      header: { revision: 7 },
+      fragment,
       events: [{ kv: { key: bytes(sub), modRevision: 7 } }],
     });
   first.deliver(created(0n));

@@ -7,7 +7,8 @@ test("jsonPieces() keeps the items of a list apart, which together may be too lo
   const type = pb.messageTypes["RangeResponse"]!;
   const kvs = ["a", "b"].map((key) => ({
     ...mvccpb.createKeyValue(),
-    ...{ key: Buffer.from(key), version: 1 },
+    key: Buffer.from(key),
+    version: 1,
   }));
   const response = { ...pb.createRangeResponse(), kvs, count: 2 };
   const pieces = jsonPieces(type, response);

@@ -67,7 +67,10 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     return;
   }
   const manager = new ServiceManager({
-    ...{ environment: process.env, pid: process.pid, timers: systemTimers, log },
+    environment: process.env,
+    pid: process.pid,
+    timers: systemTimers,
+    log,
   });
   let server: RunningServer;
   try {
@@ -139,7 +142,10 @@ async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
     process.exit(1);
   }
   const manager = new ServiceManager({
-    ...{ environment: process.env, pid: process.pid, timers: systemTimers, log },
+    environment: process.env,
+    pid: process.pid,
+    timers: systemTimers,
+    log,
   });
   for (const signal of stopSignals) {
     process.off(signal, endEarly);

@@ -37,8 +37,11 @@ test("a command that goes on shows the certificate that took the place of its fi
   const http2 = new Http2Server({ routes });
   const member = createServer(
     {
-      ...{ cert: readFileSync(server.cert), key: readFileSync(server.key) },
-      ...{ ca: readFileSync(authority.cert), requestCert: true, ALPNProtocols: ["h2"] },
+      cert: readFileSync(server.cert),
+      key: readFileSync(server.key),
+      ca: readFileSync(authority.cert),
+      requestCert: true,
+      ALPNProtocols: ["h2"],
     },
     (socket) => http2.accept(socket, null),
   );
@@ -63,7 +66,9 @@ test("certificates stay in use while one of their files is away", {
   using directory = TemporaryDirectory.create({ name: "etcdctl-half-renewed" });
   const authority = new OpensslAuthority(directory.path);
   const { cert, key } = authority.issue({
-    ...{ name: "client", commonName: "client", alternativeNames: "IP:127.0.0.1" },
+    name: "client",
+    commonName: "client",
+    alternativeNames: "IP:127.0.0.1",
   });
   const read = readTlsSettings({ ...plain, files: [cert, key, authority.cert] })!;
   const first = read();

@@ -12,12 +12,17 @@ test("a snapshot that logs in again has no more time than it was given", async (
   const limits: (number | null)[] = [];
   const { status, text } = errorTable.InvalidAuthToken;
   const client = new Client({
-    ...{ clock: time, timers: time, endpoints: ["a:1"] },
+    clock: time,
+    timers: time,
+    endpoints: ["a:1"],
     credentials: { kind: "password", name: "root", password: "secret" },
     connect: () =>
       Promise.resolve({
-        ...{ localAddress: "", isOpen: true, receivedCount: 0 },
-        ...{ closed: new Promise<void>(() => {}), close: () => {} },
+        localAddress: "",
+        isOpen: true,
+        receivedCount: 0,
+        closed: new Promise<void>(() => {}),
+        close: () => {},
         unary: () => Promise.resolve(pb.encodeAuthenticateResponse({ token: "t" })),
         stream: (_path, { timeoutMs }) => {
           limits.push(timeoutMs);

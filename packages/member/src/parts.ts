@@ -82,7 +82,9 @@ export function createParts(foundation: MemberFoundation): MemberParts {
     store: disk.store,
     clock: world.clock,
     logger: world.logger,
-    ...{ settings, failure, requestTimeoutMs },
+    settings,
+    failure,
+    requestTimeoutMs,
     ...replication,
     ...requests,
     ...createDuties(foundation, replication, requests, requestTimeoutMs),
@@ -128,7 +130,14 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
   });
   const replacement = new StoreReplacement({ disk, logger, failed });
   const loop = new EffectLoop({
-    ...{ node, log, wal, store, readIndexes, clock, timers, replacement },
+    node,
+    log,
+    wal,
+    store,
+    readIndexes,
+    clock,
+    timers,
+    replacement,
     entryTimes: world.entryTimes,
     proposals: waiters,
     hardState: log.hardState(),
@@ -138,7 +147,8 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
 
   const loopHolds = new LoopHolds(metrics.loopHoldDuration, metrics.longestLoopHold);
   const jobs = new SlicedJobs({
-    ...{ clock, timers },
+    clock,
+    timers,
     held: (durationMs) => loopHolds.note("job", durationMs),
     ...(settings.jobSliceMs === undefined ? {} : { sliceMs: settings.jobSliceMs }),
   });
@@ -147,7 +157,12 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
   const departure = new Departure({ id, timers, logger, removed });
   const incoming = new IncomingSnapshots({ disk, files, loop, engine, logger, clock, metrics });
   const outgoing = new OutgoingSnapshots({
-    ...{ disk, files, logger, clock, timers, failed },
+    disk,
+    files,
+    logger,
+    clock,
+    timers,
+    failed,
     copies: engine.copies ?? null,
     checkpointed: () => checkpoints.refresh(),
     dropped: (to) =>
@@ -160,11 +175,20 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
   const appends = new AppendStatistics(clock);
   const notices = new CommitNotices({ clock, timers, send: (late) => links.sendNow(late) });
   const backlog = new StoreBacklog({
-    ...{ backend: disk.backend, logger, limits: flowLimits(settings.flowLimits) },
+    backend: disk.backend,
+    logger,
+    limits: flowLimits(settings.flowLimits),
     refused: (proposal) => loop.refuse(proposal),
   });
   const receiver = createPeerReceiver({
-    ...{ store, loop, incoming, outgoing, appends, notices, backlog, departure },
+    store,
+    loop,
+    incoming,
+    outgoing,
+    appends,
+    notices,
+    backlog,
+    departure,
   });
   const transport = world.openTransport({ memberId: id, clusterId }, receiver);
   outgoing.attach(transport);
@@ -177,12 +201,38 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     notices,
   });
   const leadership = new Leadership({
-    ...{ id, node, loop, links, readIndexes, clock, timers, settings, metrics, logger },
+    id,
+    node,
+    loop,
+    links,
+    readIndexes,
+    clock,
+    timers,
+    settings,
+    metrics,
+    logger,
   });
   const transfer = new LeadershipTransfer({ node, loop });
   return {
-    ...{ node, ids, waiters, readIndexes, replacement, loop, loopHolds, jobs, files, checkpoints },
-    ...{ departure, incoming, outgoing, transport, links, backlog, appends, leadership, transfer },
+    node,
+    ids,
+    waiters,
+    readIndexes,
+    replacement,
+    loop,
+    loopHolds,
+    jobs,
+    files,
+    checkpoints,
+    departure,
+    incoming,
+    outgoing,
+    transport,
+    links,
+    backlog,
+    appends,
+    leadership,
+    transfer,
     notices,
   };
 }
@@ -207,30 +257,55 @@ function createRequests(
   const { clock, timers, logger, metrics, peerRequests: requests } = world;
   const { memberId: localId, backend, store } = disk;
   const proposer = new Proposer({
-    ...{ ids, loop, clock, metrics, backend, proposals: waiters },
+    ids,
+    loop,
+    clock,
+    metrics,
+    backend,
+    proposals: waiters,
     maxRequestBytes: settings.maxRequestBytes,
     limits: flowLimits(settings.flowLimits),
   });
   const keyspaceProposals = new KeyspaceProposals({
     proposer,
     admission: new KeyspaceAdmission({
-      ...{ id: localId, members: store.members, requests, clock, logger },
+      id: localId,
+      members: store.members,
+      requests,
+      clock,
+      logger,
     }),
   });
   const reads = new LinearizableReads({ loop, readIndexes, leadership, clock });
   const largeReads = new LargeReads({
-    ...{ store, backend, jobs },
+    store,
+    backend,
+    jobs,
     readers: world.readers ?? new SlicedReaders(world),
   });
   const membership = new MembershipChanges({
-    ...{ localId, ids, loop, links, clock, reads, members: store.members },
+    localId,
+    ids,
+    loop,
+    links,
+    clock,
+    reads,
+    members: store.members,
     absentVoter: new AbsentVoter({
-      ...{ localId, node, loop, links, leadership, logger, members: store.members },
+      localId,
+      node,
+      loop,
+      links,
+      leadership,
+      logger,
+      members: store.members,
     }),
     isStrict: settings.strictReconfigCheck,
   });
   const way: LeaderForwardingPorts = {
-    ...{ clock, timers, requestTimeoutMs },
+    clock,
+    timers,
+    requestTimeoutMs,
     isLeader: () => leadership.isLeader,
     leaderUrls: () => store.members.get(loop.leaderId)?.peerUrls ?? null,
     committedIndex: () => loop.committedIndex,
@@ -238,7 +313,10 @@ function createRequests(
   };
   const promotions = new Promotions({ localId, membership, node, requests, way, metrics });
   const leaseCheckpoints = new LeaseCheckpoints({
-    ...{ store, leadership, proposer, clock },
+    store,
+    leadership,
+    proposer,
+    clock,
     goMembers: new GoMembers({ id: localId, members: store.members, requests, clock }),
   });
   const leases = new LeaseForwarding({
@@ -281,20 +359,46 @@ function createDuties(
 ): Duties {
   const { clock, timers, logger, metrics } = world;
   const upkeep = new Upkeep({
-    ...{ disk, settings, world, checkpoints, leadership, proposer, outgoing, loop, failure },
+    disk,
+    settings,
+    world,
+    checkpoints,
+    leadership,
+    proposer,
+    outgoing,
+    loop,
+    failure,
   });
   const duties = new ClusterDuties({
-    ...{ disk, settings, world, proposer, jobs, requestTimeoutMs, loop, leadership, reads },
-    ...{ published, failed: failure.report },
+    disk,
+    settings,
+    world,
+    proposer,
+    jobs,
+    requestTimeoutMs,
+    loop,
+    leadership,
+    reads,
+    published,
+    failed: failure.report,
     written: () => upkeep.commits.touch(),
   });
   const leaseExpiry = new LeaseExpiry({
-    ...{ store: disk.store, reads, proposer, clock, timers, guarded: failure.guard },
+    store: disk.store,
+    reads,
+    proposer,
+    clock,
+    timers,
+    guarded: failure.guard,
     checkpoints: leaseCheckpoints,
     isUrgent: settings.priorityRequests ?? false,
   });
   const keyspaceExpiry = new KeyspaceExpiry({
-    ...{ keyspace: disk.store.keyspace, proposer, clock, timers, guarded: failure.guard },
+    keyspace: disk.store.keyspace,
+    proposer,
+    clock,
+    timers,
+    guarded: failure.guard,
   });
   const maintenance = new StateMaintenance({ disk, files, upkeep, duties, world });
   const applyTiming = new ApplyTiming(metrics, {

@@ -12,7 +12,10 @@ test("a leader starts its leases once in a term, whatever empty entries follow",
   const leadership = { isLeader: true };
   let startsCount = 0;
   const parts = {
-    ...{ loop, leadership, clock: new FakeTime(), settings: { electionTimeoutMs: 1000 } },
+    loop,
+    leadership,
+    clock: new FakeTime(),
+    settings: { electionTimeoutMs: 1000 },
     store: {
       lessor: {
         promoteInSteps: () => {
@@ -27,7 +30,11 @@ test("a leader starts its leases once in a term, whatever empty entries follow",
   };
   const reactions = new Reactions(parts as unknown as MemberParts, {} as unknown as MemberMetrics);
   const outcome = {
-    ...{ requestField: 0, raiseNoSpace: false, compaction: null, confChange: null, fault: null },
+    requestField: 0,
+    raiseNoSpace: false,
+    compaction: null,
+    confChange: null,
+    fault: null,
   };
   const apply = (Term: number): void =>
     reactions.applied(outcome as ApplyOutcome, { ...raftpb.createEntry(), Term, Data: null });

@@ -105,7 +105,11 @@ export class GrpcProxy {
       options.leasingPrefix === ""
         ? null
         : new LeasingKv({
-            ...{ prefix: options.leasingPrefix, direct, clock, timers, log },
+            prefix: options.leasingPrefix,
+            direct,
+            clock,
+            timers,
+            log,
             cluster: new ClientCluster({ client, kv: direct, namespace }),
           });
     const service = this.leasing ?? direct;
@@ -126,7 +130,9 @@ export class GrpcProxy {
       source: options.source,
       current: options.endpoints,
       syncIntervalMs: options.endpointsSyncIntervalMs,
-      ...{ client, timers, log },
+      client,
+      timers,
+      log,
       onChange: (endpoints) => client.setEndpoints(endpoints),
     });
     this.leasing?.start();

@@ -172,8 +172,12 @@ test("the gateway forwards to whatever member is there", { skip }, async () => {
       log,
     );
     const gateway = new TcpGateway({
-      ...{ host: "127.0.0.1", port: 0, remotes, retryDelayMs: 50 },
-      ...{ timers: systemTimers, log },
+      host: "127.0.0.1",
+      port: 0,
+      remotes,
+      retryDelayMs: 50,
+      timers: systemTimers,
+      log,
     });
     const port = await gateway.listen();
     const client = connect(port);
@@ -224,7 +228,10 @@ test("both proxies go on when none of the members is left that they began with",
     const viaDns = changedEndpoints();
     const time = new FakeTime();
     const source = {
-      ...{ endpoints: [], srvDomain: "test", srvName: "", discoveryCa: null },
+      endpoints: [],
+      srvDomain: "test",
+      srvName: "",
+      discoveryCa: null,
       isDiscoveryInsecure: true,
       resolveSrv: async (name: string) => {
         if (name !== "_etcd-client._tcp.test") throw new Error("no such host");
@@ -237,12 +244,21 @@ test("both proxies go on when none of the members is left that they began with",
     const current = await initialEndpoints(source, log);
     const remotes = new Remotes(current.map(parseRemote), log);
     const gateway = new TcpGateway({
-      ...{ host: "127.0.0.1", port: 0, remotes, retryDelayMs: 50 },
-      ...{ timers: systemTimers, log },
+      host: "127.0.0.1",
+      port: 0,
+      remotes,
+      retryDelayMs: 50,
+      timers: systemTimers,
+      log,
     });
     const gatewayPort = await gateway.listen();
     const follower = followEndpoints({
-      ...{ source, current, syncIntervalMs: 0, client: null, timers: time, log: viaDns.log },
+      source,
+      current,
+      syncIntervalMs: 0,
+      client: null,
+      timers: time,
+      log: viaDns.log,
       onChange: (endpoints) => remotes.replace(endpoints.map(parseRemote)),
     });
 

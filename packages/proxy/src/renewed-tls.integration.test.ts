@@ -25,7 +25,9 @@ test("a gRPC proxy goes on with the certificate that takes the place of its firs
   const server = authority.issue({ name: "server", commonName: "server", alternativeNames });
   const renewed = authority.issue({ name: "renewed", commonName: "", alternativeNames });
   const pair = new OpensslAuthority(elsewhere.path).issue({
-    ...{ name: "first", commonName: "", alternativeNames },
+    name: "first",
+    commonName: "",
+    alternativeNames,
   });
 
   const routes = new GrpcRoutes();
@@ -35,8 +37,11 @@ test("a gRPC proxy goes on with the certificate that takes the place of its firs
   const http2 = new Http2Server({ routes });
   const member = createServer(
     {
-      ...{ cert: readFileSync(server.cert), key: readFileSync(server.key) },
-      ...{ ca: readFileSync(authority.cert), requestCert: true, ALPNProtocols: ["h2"] },
+      cert: readFileSync(server.cert),
+      key: readFileSync(server.key),
+      ca: readFileSync(authority.cert),
+      requestCert: true,
+      ALPNProtocols: ["h2"],
     },
     (socket) => http2.accept(socket, null),
   );

@@ -76,7 +76,10 @@ export async function findPlace(
   let bounds: Init<pb.RangeRequest> = isOldest ? {} : { maxCreateRevision: before - 1 };
   for (let limit = 1; ; limit = Math.min(limit * 10, MAX_LOOK_KEYS)) {
     const answer = await calls.range({
-      ...{ ...queueRange(name), ...bounds, limit, keysOnly: first !== null },
+      ...queueRange(name),
+      ...bounds,
+      limit,
+      keysOnly: first !== null,
       sortTarget: pb.SortTarget.CREATE,
       sortOrder: isOldest ? ASCEND : DESCEND,
     });
@@ -113,7 +116,8 @@ export async function takePlace(
   key.set(suffix, prefix.length);
   const owner = {
     requestRange: {
-      ...{ ...queueRange(name), limit: 1 },
+      ...queueRange(name),
+      limit: 1,
       sortTarget: pb.SortTarget.CREATE,
       sortOrder: pb.SortOrder.ASCEND,
     },

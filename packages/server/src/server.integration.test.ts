@@ -224,7 +224,9 @@ test("only a member that has to wait for a leader says so, once", async (t) => {
       flags: [`--name=${name}`, ...flags],
     });
     return startServer(config, testLogger(), {
-      ...{ clock: systemClock, timers: systemTimers, storage: storageInMemory() },
+      clock: systemClock,
+      timers: systemTimers,
+      storage: storageInMemory(),
       awaitingLeader: () => void waiting.push(name),
     });
   };

@@ -121,7 +121,12 @@ export async function startServer(
     const bootstrap = await bootstrapOf(config, logger, ports, { tls, names });
     if (!isBoundFirst) await listen();
     return await serve(config, logger, ports, {
-      ...{ listeners, tls, tokens, names, bootstrap, isRestart },
+      listeners,
+      tls,
+      tokens,
+      names,
+      bootstrap,
+      isRestart,
     });
   } catch (error) {
     await Promise.all(listeners.all.map((listener) => listener.close()));
@@ -199,7 +204,13 @@ async function serve(
   const ended = failureReport();
   const tracing = openTracing(config, logger, ports, { names, metrics });
   const opened = await openMember(config, logger, ports, {
-    ...{ metrics, bootstrap, tls, tokens, names, tracing, report: ended.report },
+    metrics,
+    bootstrap,
+    tls,
+    tokens,
+    names,
+    tracing,
+    report: ended.report,
   });
   const { member, transport } = opened;
   let hasStopped: Promise<void> | null = null;
@@ -233,13 +244,19 @@ async function serve(
     });
     const v2 = config.enableV2
       ? new V2Api({
-          ...{ member, name: config.name, appends: member.appends, passwords, logger },
+          member,
+          name: config.name,
+          appends: member.appends,
+          passwords,
+          logger,
           timers: ports.timers,
           trustsCertificates: config.clientTls.clientCertAuth,
         })
       : null;
     const edges = createEdges(config, logger, ports, services, member, {
-      ...{ registry, metrics, grpc },
+      registry,
+      metrics,
+      grpc,
       v2: v2 === null ? null : (exchange, path, query) => v2.handle(exchange, path, query),
       peer: (request, response) =>
         transport.handle(request, response) || requests.handle(request, response),
@@ -280,7 +297,15 @@ async function serve(
     const stop = (): Promise<void> => {
       stopWatching();
       hasStopped ??= shutDown({
-        ...{ config, logger, listeners, http2, edges, member, services, v2, tracing },
+        config,
+        logger,
+        listeners,
+        http2,
+        edges,
+        member,
+        services,
+        v2,
+        tracing,
         timers: ports.timers,
         closePeerRequests: opened.closePeerRequests,
       });

@@ -13,15 +13,23 @@ function serverParts(
 ): ServerParts {
   const parts = {
     config: { name: "a", dataDir: "a", initialAdvertisePeerUrls: [], advertiseClientUrls: [] },
-    ...{ logger: { info() {} }, timers, tracing: null, closePeerRequests() {} },
+    logger: { info() {} },
+    timers,
+    tracing: null,
+    closePeerRequests() {},
     listeners: { all: [], peer: [] },
     http2: { shutdown: nothing },
     edges: {
       client: { endConnections() {}, close },
-      ...{ metrics: { close: nothing }, peer: { close: nothing } },
+      metrics: { close: nothing },
+      peer: { close: nothing },
     },
     member: {
-      ...{ id: 1n, isLeader: true, votersCount: 3, transferTarget: 2n, stop: nothing },
+      id: 1n,
+      isLeader: true,
+      votersCount: 3,
+      transferTarget: 2n,
+      stop: nothing,
       settings: { electionTimeoutMs: 1000 },
       replica: { leaseCheckpoints: { writeLast: nothing } },
       transferLeadership: (_target: bigint, done: () => void) => {

@@ -15,7 +15,11 @@ function surroundings() {
     ready = resolve;
   });
   return {
-    ...{ printed, errors, ended, isReady, end: () => end() },
+    printed,
+    errors,
+    ended,
+    isReady,
+    end: () => end(),
     write: (text: string) => {
       printed.push(text);
       ready();

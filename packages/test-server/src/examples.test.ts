@@ -52,7 +52,8 @@ async function open(name: string, ...args: readonly string[]): Promise<Terminal>
     if (!stop.signal.aborted) throw error;
   });
   return {
-    ...{ lines, ended },
+    lines,
+    ended,
     async prints(line) {
       while (!lines.includes(line)) {
         await Promise.race([

@@ -41,7 +41,12 @@ export async function startEtcd(options: TestEtcdOptions = {}): Promise<TestEtcd
     const members = names.map((name, at) => {
       links.know(name, peerUrls[at]!);
       return new TestMember({
-        ...{ name, clientPort: clientPorts[at]!, relay: relays[at]!, time, links, log },
+        name,
+        clientPort: clientPorts[at]!,
+        relay: relays[at]!,
+        time,
+        links,
+        log,
         flags: {
           name,
           "listen-peer-urls": peerUrls[at]!,

@@ -31,8 +31,10 @@ export const clientLibrariesScenario: Scenario = {
         { name: `${library}: puts`, value: result.putsPerSecond, unit: "/s", better: "more" },
         { name: `${library}: start`, value: result.startMs, unit: "ms", better: "less" },
         {
-          ...{ name: `${library}: first answer`, value: result.firstAnswerMs },
-          ...{ unit: "ms", better: "less" },
+          name: `${library}: first answer`,
+          value: result.firstAnswerMs,
+          unit: "ms",
+          better: "less",
         },
         { name: `${library}: memory`, value: result.memoryMb, unit: "MB", better: "less" },
       );

@@ -21,8 +21,16 @@ export const growthScenario: Scenario = {
     const port = member.clientPort;
     const write = (keyPrefix: string, keysCount: number) =>
       runLoadProcess({
-        ...{ kind: "prefill", port, seed, keyPrefix, keyBytes: 24, keysCount },
-        ...{ valueBytes: VALUE_BYTES, connections: 4, streams: 4, txnPuts: 100 },
+        kind: "prefill",
+        port,
+        seed,
+        keyPrefix,
+        keyBytes: 24,
+        keysCount,
+        valueBytes: VALUE_BYTES,
+        connections: 4,
+        streams: 4,
+        txnPuts: 100,
       });
     const measure = async (size: string, prefix: string): Promise<Figure[]> => {
       const writeMs = await elapsedMs(() => write(prefix, million));

@@ -96,20 +96,40 @@ export const grpcProxyScenario: Scenario = {
     const member = await startMember(site);
     const { port, pid } = await startProxy(site, member.clientPort);
     const target = {
-      ...{ port, seed, keyPrefix: "proxy/", keyBytes: 16, valueBytes: 256 },
+      port,
+      seed,
+      keyPrefix: "proxy/",
+      keyBytes: 16,
+      valueBytes: 256,
       keysCount: isQuick ? 500 : 10_000,
     };
     await runLoadProcess({
-      ...{ ...target, port: member.clientPort, kind: "prefill" },
-      ...{ connections: 1, streams: 10, txnPuts: 100 },
+      ...target,
+      port: member.clientPort,
+      kind: "prefill",
+      connections: 1,
+      streams: 10,
+      txnPuts: 100,
     });
     const planFor = (operation: UnaryPlan["operation"]): UnaryPlan => ({
-      ...{ ...target, kind: "unary", operation, connections: 100, streams: 10 },
-      ...{ warmUpMs: isQuick ? 100 : 1000, durationMs, pageKeys: 1, indexing: true },
+      ...target,
+      kind: "unary",
+      operation,
+      connections: 100,
+      streams: 10,
+      warmUpMs: isQuick ? 100 : 1000,
+      durationMs,
+      pageKeys: 1,
+      indexing: true,
     });
     const watchPlan: WatchPlan = {
-      ...{ ...target, kind: "watch", connections: 100, streamsPerConnection: 1 },
-      ...{ watchersPerStream: 10, puts: isQuick ? 20 : 500, putStreams: 10 },
+      ...target,
+      kind: "watch",
+      connections: 100,
+      streamsPerConnection: 1,
+      watchersPerStream: 10,
+      puts: isQuick ? 20 : 500,
+      putStreams: 10,
     };
     const plain = [
       ...figures("puts", await measure({ port, pid }, planFor("put"))),

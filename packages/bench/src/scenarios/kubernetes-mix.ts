@@ -48,8 +48,15 @@ export const kubernetesMixScenario: Scenario = {
     const cluster = await site.startCluster();
     const { clientPort: port } = (await cluster.leader()).place;
     await runLoadProcess({
-      ...{ kind: "prefill", port, seed, ...SHAPE, keysCount, valueBytes: VALUE_BYTES },
-      ...{ connections: 2, streams: 4, txnPuts: 100 },
+      kind: "prefill",
+      port,
+      seed,
+      ...SHAPE,
+      keysCount,
+      valueBytes: VALUE_BYTES,
+      connections: 2,
+      streams: 4,
+      txnPuts: 100,
     });
     const connections: RawConnection[] = [];
     const connect = async (): Promise<RawConnection> => {

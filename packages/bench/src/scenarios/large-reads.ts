@@ -54,8 +54,14 @@ async function fill(site: ScenarioSite, port: number, content: Content): Promise
   const keysCount = isQuick ? 2000 : content.keysCount;
   for (const keys of [{ keyPrefix: PREFIX, keysCount, valueBytes }, SMALL_KEYS]) {
     await runLoadProcess({
-      ...{ kind: "prefill", port, seed, keyBytes: KEY_BYTES, ...keys },
-      ...{ connections: 4, streams: 4, txnPuts: 100 },
+      kind: "prefill",
+      port,
+      seed,
+      keyBytes: KEY_BYTES,
+      ...keys,
+      connections: 4,
+      streams: 4,
+      txnPuts: 100,
     });
   }
   return { prefix: PREFIX, keysOnly, leastBytes: keysCount * (keysOnly ? KEY_BYTES : valueBytes) };
@@ -81,8 +87,15 @@ function smallRequests(
   load: Pick<UnaryPlan, "port" | "operation" | "connections" | "durationMs">,
 ): Promise<LoadResult> {
   return runLoadProcess({
-    ...{ kind: "unary", seed: site.options.seed, keyBytes: KEY_BYTES, ...SMALL_KEYS, ...load },
-    ...{ streams: 1, warmUpMs: warmUpMsOf(site), pageKeys: 1, indexing: true },
+    kind: "unary",
+    seed: site.options.seed,
+    keyBytes: KEY_BYTES,
+    ...SMALL_KEYS,
+    ...load,
+    streams: 1,
+    warmUpMs: warmUpMsOf(site),
+    pageKeys: 1,
+    indexing: true,
   });
 }
 

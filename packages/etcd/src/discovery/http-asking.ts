@@ -130,11 +130,16 @@ export class HttpAsking {
       const sent =
         !isSecure && this.#proxy !== ""
           ? httpRequest(this.#proxy, {
-              ...{ method, path: url, agent: false },
+              method,
+              path: url,
+              agent: false,
               headers: { ...headers, ...this.#proxyHeaders },
             })
           : (isSecure ? httpsRequest : httpRequest)(target, {
-              ...{ method, headers, agent: false, ...(isSecure ? { ca } : {}) },
+              method,
+              headers,
+              agent: false,
+              ...(isSecure ? { ca } : {}),
               ...(tunnel === null
                 ? {}
                 : {

@@ -22,7 +22,8 @@ test("a discovery URL with a name and a password is asked with them", async () =
   try {
     const { port } = service.address() as AddressInfo;
     const config = {
-      ...{ name: "p", initialAdvertisePeerUrls: [{ text: "http://p:2380" }] },
+      name: "p",
+      initialAdvertisePeerUrls: [{ text: "http://p:2380" }],
       discovery: { url: `http://ann:secret@127.0.0.1:${port}/v2/keys/t`, httpProxy: "" },
     } as unknown as ServerConfig;
     assert.equal(await clusterByUrl(config, log), "a=http://a:2380");

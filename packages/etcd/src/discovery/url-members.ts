@@ -96,7 +96,9 @@ class UrlDiscovery {
       .sort()
       .join(",");
     const { memberId } = newBootstrap({
-      ...{ name: config.name, initialCluster: this.#ownUrls, initialClusterToken: url },
+      name: config.name,
+      initialCluster: this.#ownUrls,
+      initialClusterToken: url,
     });
     this.#id = memberId.toString(16);
   }

@@ -39,7 +39,9 @@ test("HttpForwarding keeps a member whose answer a client does not wait for", as
   const member = await silentMember(t);
   const { endpoints, failed } = endpointsOf(`http://127.0.0.1:${member.port}`);
   const forwarding = new HttpForwarding({
-    ...{ endpoints, tls, metrics: new ProxyMetrics() },
+    endpoints,
+    tls,
+    metrics: new ProxyMetrics(),
     times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 } as never,
   });
   t.after(() => forwarding.close());

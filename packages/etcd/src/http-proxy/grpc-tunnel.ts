@@ -52,7 +52,9 @@ export class GrpcTunnel {
     const isSecure = protocol === "https:";
     const member = isSecure
       ? connectSecure({
-          ...{ ...target, secureContext: tls().secureContext, ALPNProtocols: ["h2"] },
+          ...target,
+          secureContext: tls().secureContext,
+          ALPNProtocols: ["h2"],
           // Only names are announced; an address is checked against the certificate as the host.
           servername: isIP(host) === 0 ? host : "",
         })

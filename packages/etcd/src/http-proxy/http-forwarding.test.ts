@@ -40,23 +40,30 @@ test("HttpForwarding asks members alone, whatever server a target names", async 
   const memberUrl = `http://127.0.0.1:${await listen(member)}`;
   const otherAddress = `127.0.0.1:${await listen(other)}`;
   const endpoints = new MemberEndpoints({
-    ...{ log, refreshIntervalMs: 30_000, failureWaitMs: 5000, peerUrls: [memberUrl] },
+    log,
+    refreshIntervalMs: 30_000,
+    failureWaitMs: 5000,
+    peerUrls: [memberUrl],
     requests: {
       members: async () => ({
         clusterId: 1n,
-        members: [
-          { ...{ ID: 1n, name: "a", isLearner: false }, peerURLs: [], clientURLs: [memberUrl] },
-        ],
+        members: [{ ID: 1n, name: "a", isLearner: false, peerURLs: [], clientURLs: [memberUrl] }],
       }),
     },
     remember: () => {},
   });
   await endpoints.start();
   const forwarding = new HttpForwarding({
-    ...{ endpoints, metrics: new ProxyMetrics(), tls: () => noAuthorities },
+    endpoints,
+    metrics: new ProxyMetrics(),
+    tls: () => noAuthorities,
     times: {
-      ...{ mode: "on", refreshIntervalMs: 30_000, failureWaitMs: 5000 },
-      ...{ dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 },
+      mode: "on",
+      refreshIntervalMs: 30_000,
+      failureWaitMs: 5000,
+      dialTimeoutMs: 0,
+      writeTimeoutMs: 0,
+      readTimeoutMs: 0,
     },
   });
   const proxy = createServer((incoming, response) => void forwarding.handle(incoming, response));

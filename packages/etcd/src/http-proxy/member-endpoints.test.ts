@@ -10,11 +10,16 @@ test("MemberEndpoints goes on when the addresses cannot be stored", async () => 
   const sink = { write: (line: string) => void lines.push(line), flush: () => {}, close: () => {} };
   const log = Logger.create({ level: "warn", format: "json", sinks: [sink], clock: systemClock });
   const member = {
-    ...{ ID: 1n, name: "a", isLearner: false },
-    ...{ peerURLs: ["http://127.0.0.1:2"], clientURLs: ["http://127.0.0.1:1"] },
+    ID: 1n,
+    name: "a",
+    isLearner: false,
+    peerURLs: ["http://127.0.0.1:2"],
+    clientURLs: ["http://127.0.0.1:1"],
   };
   const endpoints = new MemberEndpoints({
-    ...{ log, refreshIntervalMs: 30_000, failureWaitMs: 5000 },
+    log,
+    refreshIntervalMs: 30_000,
+    failureWaitMs: 5000,
     peerUrls: ["http://127.0.0.1:3"],
     requests: { members: async () => ({ clusterId: 1n, members: [member] }) },
     remember: () => {
@@ -37,11 +42,15 @@ test("MemberEndpoints says why no member told the others", async () => {
     write: (line: string): void => {
       warnings += line;
     },
-    ...{ flush() {}, close() {} },
+    flush() {},
+    close() {},
   };
   const log = Logger.create({ level: "warn", format: "json", sinks: [sink], clock: systemClock });
   const endpoints = new MemberEndpoints({
-    ...{ log, refreshIntervalMs: 30_000, failureWaitMs: 5000, remember() {} },
+    log,
+    refreshIntervalMs: 30_000,
+    failureWaitMs: 5000,
+    remember() {},
     peerUrls: ["http://a:1", "http://b:1"],
     requests: {
       members: ([url]) => Promise.reject(new PeerRequestError(`no way to ${url}`)),

@@ -38,7 +38,8 @@ test("a proxy shows the certificate that its files have now, and an old one whil
   const files = { certFile: used.cert, keyFile: used.key, trustedCaFile: authority.cert };
   const config = { clientTls: files, peerTls: files } as ServerConfig;
   const forwarding = new HttpForwarding({
-    ...{ tls: memberTls(config), metrics: new ProxyMetrics() },
+    tls: memberTls(config),
+    metrics: new ProxyMetrics(),
     endpoints: { available: () => [url], fail() {} } as unknown as MemberEndpoints,
     times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 } as ServerConfig["proxy"],
   });

@@ -32,7 +32,9 @@ export class ProxyMetrics {
     }
     const name = "etcd_proxy_handling_duration_seconds";
     this.#registry.add({
-      ...{ name, type: "histogram", help: "Time until a member's answer began." },
+      name,
+      type: "histogram",
+      help: "Time until a member's answer began.",
       writeSeries: (output) => output.labelled(name, this.#durations),
     });
   }

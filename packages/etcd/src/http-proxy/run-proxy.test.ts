@@ -26,9 +26,12 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
   const http2 = new Http2Server({ routes });
   const own = authority.issue({ name: "a", commonName: "a", alternativeNames: "IP:127.0.0.1" });
   const grpc = createTlsServer({
-    ...{ cert: readFileSync(own.cert), key: readFileSync(own.key) },
-    ...{ ca: readFileSync(authority.cert), ALPNProtocols: ["h2"] },
-    ...{ requestCert: true, rejectUnauthorized: false },
+    cert: readFileSync(own.cert),
+    key: readFileSync(own.key),
+    ca: readFileSync(authority.cert),
+    ALPNProtocols: ["h2"],
+    requestCert: true,
+    rejectUnauthorized: false,
   });
   /** Whether each proxy showed a certificate. */
   const shown: boolean[] = [];
@@ -56,7 +59,9 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
         ...[`--cert-file=${pair.cert}`, `--key-file=${pair.key}`],
         `--peer-trusted-ca-file=${authority.cert}`,
       ],
-      ...{ environment: {}, writeStdout() {}, writeStderr() {} },
+      environment: {},
+      writeStdout() {},
+      writeStderr() {},
       sink: { write() {}, flush() {}, close() {} },
     });
     assert.ok(decision.action === "start");
@@ -65,7 +70,8 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
       write: (line: string): void => {
         warnings += line;
       },
-      ...{ flush() {}, close() {} },
+      flush() {},
+      close() {},
     };
     const log = Logger.create({ level: "warn", format: "json", sinks: [sink], clock: systemClock });
     const proxy = await startProxy(decision.config, log);

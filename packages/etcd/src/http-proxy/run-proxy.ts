@@ -30,7 +30,9 @@ export async function startProxy(config: ServerConfig, log: Logger): Promise<Run
   const tls = memberTls(config);
   const door = await openClientDoor(config, log, { maxConnections: MAX_CONNECTIONS });
   const endpoints = new MemberEndpoints({
-    ...{ peerUrls, log, requests: door.peerRequests },
+    peerUrls,
+    log,
+    requests: door.peerRequests,
     refreshIntervalMs: times.refreshIntervalMs,
     failureWaitMs: times.failureWaitMs,
     remember: (urls) => writePeerUrls(dataDir, urls),
@@ -43,7 +45,9 @@ export async function startProxy(config: ServerConfig, log: Logger): Promise<Run
     times.mode === "readonly"
       ? null
       : new GrpcTunnel({
-          ...{ endpoints, tls: tunnelTls(tls, log), dialTimeoutMs: times.dialTimeoutMs },
+          endpoints,
+          tls: tunnelTls(tls, log),
+          dialTimeoutMs: times.dialTimeoutMs,
         });
   const server = createServer({ keepAliveTimeout: 0, requestTimeout: 0 }, (request, response) => {
     const [path] = (request.url ?? "/").split("?", 1);

@@ -30,7 +30,8 @@ async function serveEcho(
 
 async function echo(port: number, tls?: object): Promise<string> {
   const channel = await GrpcChannel.connect({
-    ...{ host: "127.0.0.1", port },
+    host: "127.0.0.1",
+    port,
     ...(tls === undefined ? {} : { tls }),
   });
   try {
@@ -53,12 +54,21 @@ test("listening() serves plain, and under TLS only those whom the authority know
   try {
     const authority = new OpensslAuthority(directory.path);
     const pair = authority.issue({
-      ...{ name: "proxy", commonName: "proxy", alternativeNames: "IP:127.0.0.1" },
+      name: "proxy",
+      commonName: "proxy",
+      alternativeNames: "IP:127.0.0.1",
     });
     const { port, stop } = await serveEcho({
-      ...{ certFile: pair.cert, keyFile: pair.key, trustedCaFile: authority.cert, crlFile: "" },
-      ...{ autoTls: false, selfSignedCertValidityYears: 1, cipherSuites: [] },
-      ...{ minVersion: "TLS1.2", maxVersion: null, dataDir: directory.path },
+      certFile: pair.cert,
+      keyFile: pair.key,
+      trustedCaFile: authority.cert,
+      crlFile: "",
+      autoTls: false,
+      selfSignedCertValidityYears: 1,
+      cipherSuites: [],
+      minVersion: "TLS1.2",
+      maxVersion: null,
+      dataDir: directory.path,
     });
     const ca = readFileSync(authority.cert);
     const [cert, key] = [readFileSync(pair.cert), readFileSync(pair.key)];

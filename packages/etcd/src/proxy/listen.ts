@@ -31,13 +31,23 @@ function tlsConfig(
   url: ReturnType<typeof parseServerUrl>,
 ): Parameters<typeof createTls>[0] {
   const none = {
-    ...{ certFile: "", keyFile: "", clientCertFile: "", clientKeyFile: "" },
-    ...{ trustedCaFile: "", crlFile: "", clientCertAuth: false, autoTls: false },
-    ...{ allowedCommonNames: [], allowedHostnames: [], skipClientSanVerification: false },
+    certFile: "",
+    keyFile: "",
+    clientCertFile: "",
+    clientKeyFile: "",
+    trustedCaFile: "",
+    crlFile: "",
+    clientCertAuth: false,
+    autoTls: false,
+    allowedCommonNames: [],
+    allowedHostnames: [],
+    skipClientSanVerification: false,
   };
   return {
     dataDir: tls?.dataDir ?? "",
-    ...{ listenPeerUrls: [], listenClientHttpUrls: [], listenMetricsUrls: [] },
+    listenPeerUrls: [],
+    listenClientHttpUrls: [],
+    listenMetricsUrls: [],
     listenClientUrls: [url],
     peerTls: none,
     clientTls:

@@ -336,7 +336,8 @@ function runShell(
     const child = spawn("bash", ["-c", command], {
       cwd: options.work,
       env: {
-        ...{ ...cleanEnvironment(), ...options.env },
+        ...cleanEnvironment(),
+        ...options.env,
         PATH: `${options.programs}:${process.env["PATH"] ?? ""}`,
       },
       stdio: ["pipe", "pipe", "pipe"],

@@ -29,7 +29,8 @@ export const backup: Run = async ({ options, session }) => {
   try {
     await backUp({
       hasV3Keys,
-      ...{ dataDirectory, backupDirectory },
+      dataDirectory,
+      backupDirectory,
       walDirectory: text("wal-dir"),
       backupWalDirectory: text("backup-wal-dir"),
     });

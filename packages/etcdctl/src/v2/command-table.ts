@@ -7,7 +7,10 @@ export const globalOptions: readonly OptionSpec[] = [
   { name: "debug", kind: "flag", help: "print requests as curl commands" },
   { name: "no-sync", kind: "flag", help: "stay with the given endpoints" },
   {
-    ...{ name: "output", aliases: ["o"], kind: "text", initial: "simple" },
+    name: "output",
+    aliases: ["o"],
+    kind: "text",
+    initial: "simple",
     help: "output format: simple, extended, json",
   },
   {
@@ -62,7 +65,9 @@ const quorum: OptionSpec = {
 /** Of releases before 2.0, where it meant what --quorum does. */
 const consistent: OptionSpec = { name: "consistent", kind: "flag", help: "older name of --quorum" };
 const recursive: OptionSpec = {
-  ...{ name: "recursive", aliases: ["r"], kind: "flag" },
+  name: "recursive",
+  aliases: ["r"],
+  kind: "flag",
   help: "everything below the key too",
 };
 const afterIndex: OptionSpec = {
@@ -101,7 +106,9 @@ const rolesOption: readonly OptionSpec[] = [
 
 export const commands: readonly V2Command[] = [
   {
-    ...{ name: "set", usage: "key [value]", help: "set the value of a key" },
+    name: "set",
+    usage: "key [value]",
+    help: "set the value of a key",
     options: [
       ttl,
       { name: "swap-with-value", kind: "text", help: "only if this is the value now" },
@@ -115,21 +122,30 @@ export const commands: readonly V2Command[] = [
     load: keys("set"),
   },
   {
-    ...{ name: "get", usage: "key", help: "print the value of a key" },
+    name: "get",
+    usage: "key",
+    help: "print the value of a key",
     options: [sort, quorum, consistent],
     load: keys("get"),
   },
   {
-    ...{ name: "mk", usage: "key [value]", help: "make a key that is not there" },
+    name: "mk",
+    usage: "key [value]",
+    help: "make a key that is not there",
     options: [{ name: "in-order", kind: "flag", help: "make a child named by its index" }, ttl],
     load: keys("mk"),
   },
   {
-    ...{ name: "update", usage: "key [value]", help: "change a key that is there" },
-    ...{ options: [ttl], load: keys("update") },
+    name: "update",
+    usage: "key [value]",
+    help: "change a key that is there",
+    options: [ttl],
+    load: keys("update"),
   },
   {
-    ...{ name: "rm", usage: "key", help: "remove a key or a directory" },
+    name: "rm",
+    usage: "key",
+    help: "remove a key or a directory",
     options: [
       { name: "dir", kind: "flag", help: "an empty directory too" },
       recursive,
@@ -139,7 +155,9 @@ export const commands: readonly V2Command[] = [
     load: keys("rm"),
   },
   {
-    ...{ name: "ls", usage: "[key]", help: "list a directory" },
+    name: "ls",
+    usage: "[key]",
+    help: "list a directory",
     options: [
       sort,
       recursive,
@@ -149,40 +167,56 @@ export const commands: readonly V2Command[] = [
     load: keys("ls"),
   },
   {
-    ...{ name: "mkdir", usage: "key", help: "make a directory that is not there" },
-    ...{ options: [ttl], load: keys("mkdir") },
+    name: "mkdir",
+    usage: "key",
+    help: "make a directory that is not there",
+    options: [ttl],
+    load: keys("mkdir"),
   },
   {
-    ...{ name: "setdir", usage: "key", help: "make a directory, or one of a key" },
-    ...{ options: [ttl], load: keys("setdir") },
+    name: "setdir",
+    usage: "key",
+    help: "make a directory, or one of a key",
+    options: [ttl],
+    load: keys("setdir"),
   },
   {
-    ...{ name: "updatedir", usage: "key", help: "change the time to live of a directory" },
-    ...{ options: [ttl], load: keys("updatedir") },
+    name: "updatedir",
+    usage: "key",
+    help: "change the time to live of a directory",
+    options: [ttl],
+    load: keys("updatedir"),
   },
   {
-    ...{ name: "rmdir", usage: "key", help: "remove a key or an empty directory" },
+    name: "rmdir",
+    usage: "key",
+    help: "remove a key or an empty directory",
     load: keys("rmdir"),
   },
   {
-    ...{ name: "watch", usage: "key", help: "print the next change of a key" },
+    name: "watch",
+    usage: "key",
+    help: "print the next change of a key",
     options: [forever, afterIndex, recursive],
     load: watches("watch"),
   },
   {
-    ...{
-      name: "exec-watch",
-      usage: "key [--] command [args]",
-      help: "run a command for each change",
-    },
-    ...{ options: [afterIndex, recursive], hasInnerCommand: true, load: watches("execWatch") },
+    name: "exec-watch",
+    usage: "key [--] command [args]",
+    help: "run a command for each change",
+    options: [afterIndex, recursive],
+    hasInnerCommand: true,
+    load: watches("execWatch"),
   },
   {
-    ...{ name: "cluster-health", help: "check the health of all members" },
-    ...{ options: [forever], load: members("clusterHealth") },
+    name: "cluster-health",
+    help: "check the health of all members",
+    options: [forever],
+    load: members("clusterHealth"),
   },
   {
-    ...{ name: "backup", help: "copy a member's data for a cluster of its own" },
+    name: "backup",
+    help: "copy a member's data for a cluster of its own",
     options: [
       { name: "data-dir", kind: "text", help: "data directory of the member" },
       { name: "wal-dir", kind: "text", help: "its log, where that is apart" },
@@ -193,7 +227,8 @@ export const commands: readonly V2Command[] = [
     load: async () => (await import("./backup-command.ts")).backup,
   },
   {
-    ...{ name: "import", help: "copy the keys of an etcd 0.4 snapshot into the cluster" },
+    name: "import",
+    help: "copy the keys of an etcd 0.4 snapshot into the cluster",
     options: [
       { name: "snap", kind: "text", help: "the snapshot's file" },
       {
@@ -206,7 +241,8 @@ export const commands: readonly V2Command[] = [
     load: async () => (await import("./import-command.ts")).importSnapshot,
   },
   {
-    ...{ name: "member", help: "list, add, change and remove members" },
+    name: "member",
+    help: "list, add, change and remove members",
     subcommands: [
       { name: "list", help: "list the members", load: members("list") },
       { name: "add", usage: "name peerURL", help: "add a member", load: members("add") },
@@ -220,42 +256,57 @@ export const commands: readonly V2Command[] = [
     ],
   },
   {
-    ...{ name: "user", help: "users of the v2 API" },
+    name: "user",
+    help: "users of the v2 API",
     subcommands: [
       { name: "add", usage: "name[:password]", help: "add a user", load: accounts("userAdd") },
       { name: "get", usage: "name", help: "print a user's roles", load: accounts("userGet") },
       { name: "list", help: "list the users", load: accounts("userList") },
       { name: "remove", usage: "name", help: "remove a user", load: accounts("userRemove") },
       {
-        ...{ name: "grant", usage: "name", help: "give roles to a user" },
-        ...{ options: rolesOption, load: accounts("userGrant") },
+        name: "grant",
+        usage: "name",
+        help: "give roles to a user",
+        options: rolesOption,
+        load: accounts("userGrant"),
       },
       {
-        ...{ name: "revoke", usage: "name", help: "take roles from a user" },
-        ...{ options: rolesOption, load: accounts("userRevoke") },
+        name: "revoke",
+        usage: "name",
+        help: "take roles from a user",
+        options: rolesOption,
+        load: accounts("userRevoke"),
       },
       { name: "passwd", usage: "name", help: "change a password", load: accounts("userPassword") },
     ],
   },
   {
-    ...{ name: "role", help: "roles of the v2 API" },
+    name: "role",
+    help: "roles of the v2 API",
     subcommands: [
       { name: "add", usage: "role", help: "add a role", load: accounts("roleAdd") },
       { name: "get", usage: "role", help: "print a role's permissions", load: accounts("roleGet") },
       { name: "list", help: "list the roles", load: accounts("roleList") },
       { name: "remove", usage: "role", help: "remove a role", load: accounts("roleRemove") },
       {
-        ...{ name: "grant", usage: "role", help: "give a permission to a role" },
-        ...{ options: permissionOptions, load: accounts("roleGrant") },
+        name: "grant",
+        usage: "role",
+        help: "give a permission to a role",
+        options: permissionOptions,
+        load: accounts("roleGrant"),
       },
       {
-        ...{ name: "revoke", usage: "role", help: "take a permission from a role" },
-        ...{ options: permissionOptions, load: accounts("roleRevoke") },
+        name: "revoke",
+        usage: "role",
+        help: "take a permission from a role",
+        options: permissionOptions,
+        load: accounts("roleRevoke"),
       },
     ],
   },
   {
-    ...{ name: "auth", help: "switch authentication of the v2 API" },
+    name: "auth",
+    help: "switch authentication of the v2 API",
     subcommands: [
       { name: "enable", help: "switch it on", load: accounts("authEnable") },
       { name: "disable", help: "switch it off", load: accounts("authDisable") },

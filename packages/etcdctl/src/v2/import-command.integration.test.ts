@@ -69,7 +69,9 @@ test("import copies keys, values and times to live", { timeout: 120_000 }, async
 
     const hidden = await run("import", "--snap", file, "--hidden", "/none/x");
     assert.deepEqual(hidden, {
-      ...{ exit: 4, stdout: "", stderr: "Error:  100: Key not found (/none) [9]\n" },
+      exit: 4,
+      stdout: "",
+      stderr: "Error:  100: Key not found (/none) [9]\n",
     });
     await run("set", "/clash", "a key");
     const clash = directory({ clash: directory({ below: key("x") }) });

@@ -114,7 +114,9 @@ async function change(call: Call, key: string, options: Change): Promise<number>
   const { terminal, format } = call.session;
   const { method, query = {}, form, isOnce = false, isSilent = false } = options;
   const response = await send(call, key, {
-    ...{ method, isOnce, query: String(new URLSearchParams(query)) },
+    method,
+    isOnce,
+    query: String(new URLSearchParams(query)),
     ...(form === undefined ? {} : { body: String(new URLSearchParams(form)) }),
   });
   const isQuiet = isSilent || (method === "DELETE" && response.prevNode?.dir === true);

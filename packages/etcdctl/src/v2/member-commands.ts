@@ -48,7 +48,8 @@ export const add: Run = async (call) => {
   }
   await synchronise(call.session, call.globals);
   const answer = await send(call, {
-    ...{ method: "POST", path: "/v2/members" },
+    method: "POST",
+    path: "/v2/members",
     ...jsonBody({ peerURLs: [peerUrl] }),
   });
   if (answer.status !== 201) throw refusal(answer, [400, 409]);
@@ -108,7 +109,8 @@ export const update: Run = async (call) => {
   }
   await synchronise(call.session, call.globals);
   const answer = await send(call, {
-    ...{ method: "PUT", path: `/v2/members/${encodeURIComponent(id)}` },
+    method: "PUT",
+    path: `/v2/members/${encodeURIComponent(id)}`,
     ...jsonBody({ peerURLs: urls.split(",") }),
   });
   if (answer.status !== 204) throw refusal(answer, [400, 404, 409]);

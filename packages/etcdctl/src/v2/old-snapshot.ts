@@ -73,7 +73,9 @@ export class OldSnapshot {
       if (!isNode(node)) throw new SnapshotError(`${path} is neither a key nor a directory`);
       if (!isDirectory(node)) {
         yield {
-          ...{ kind: "key", path, value: node.Value ?? "" },
+          kind: "key",
+          path,
+          value: node.Value ?? "",
           expirationMs: expirationOf(node, path),
         };
         continue;

@@ -17,7 +17,9 @@ const UNKNOWN_COMMAND = 3;
 
 const helpOption: OptionSpec = { name: "help", aliases: ["h"], kind: "flag", help: "show help" };
 const versionOption: OptionSpec = {
-  ...{ name: "version", aliases: ["v"], kind: "flag" },
+  name: "version",
+  aliases: ["v"],
+  kind: "flag",
   help: "print the version",
 };
 

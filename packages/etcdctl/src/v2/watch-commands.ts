@@ -62,13 +62,16 @@ async function* events({ session, options, globals }: Call, key: string) {
   let waitIndex = after === 0 ? 0 : after + 1;
   for (;;) {
     const query = new URLSearchParams({
-      ...{ wait: "true", recursive: String(options.flag("recursive")) },
+      wait: "true",
+      recursive: String(options.flag("recursive")),
       ...(waitIndex === 0 ? {} : { waitIndex: String(waitIndex) }),
     });
     let event: KeyResponse;
     try {
       const answer = await client.send({
-        ...{ method: "GET", path: keyPath(key), query: String(query) },
+        method: "GET",
+        path: keyPath(key),
+        query: String(query),
       });
       // A member that stops ends its watches without an event.
       if (answer.status === 200 && answer.body.trim() === "") continue;

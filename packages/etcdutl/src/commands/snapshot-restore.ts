@@ -80,7 +80,12 @@ export async function run(call: CommandCall): Promise<number> {
       }
       progress.begin(`restoring ${path}`, file.database.sizeInUseBytes);
       await restore(file.database, {
-        ...{ fileSystem, dataDirectory, walDirectory, cluster, release, log },
+        fileSystem,
+        dataDirectory,
+        walDirectory,
+        cluster,
+        release,
+        log,
         timers: systemTimers,
         bumpRevision: Number(bumpRevision),
         onProgress: (done) => progress.at(done),

@@ -25,14 +25,22 @@ async function restoreTo(
 ): Promise<void> {
   const url = "http://127.0.0.1:2380";
   const cluster = await newCluster({
-    ...{ name: "a", initialCluster: `a=${url}`, token: "t", peerUrls: [url] },
+    name: "a",
+    initialCluster: `a=${url}`,
+    token: "t",
+    peerUrls: [url],
   });
   const ports = { fileSystem, timers: systemTimers };
   const database = openDatabaseFile(sample.snapshot, ports);
   try {
     await restore(database, {
-      ...{ ...ports, ...places, cluster, bumpRevision: 0, release: null },
-      ...{ log: () => {}, onProgress: () => {} },
+      ...ports,
+      ...places,
+      cluster,
+      bumpRevision: 0,
+      release: null,
+      log: () => {},
+      onProgress: () => {},
     });
   } finally {
     await database.close();

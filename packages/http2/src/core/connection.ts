@@ -113,7 +113,8 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     this.#keepAlive = new KeepAlive(limits, nowMs);
     this.credit = new ReceiveCredit(limits, this);
     this.writer = new FrameWriter({
-      ...{ pool, nowMs },
+      pool,
+      nowMs,
       onReady: (isAnswer) => this.#host.outputReady(isAnswer),
     });
     this.sending = new SendFlow({ limits, writer: this.writer, sink: this });
@@ -123,11 +124,22 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
       nowMs,
     });
     this.#rules = new FrameRules({
-      ...{ limits, counters, role, nowMs, streams: this.streams, keepAlive: this.#keepAlive },
-      ...{ writer: this.writer, sending: this.sending, credit: this.credit, host: this },
+      limits,
+      counters,
+      role,
+      nowMs,
+      streams: this.streams,
+      keepAlive: this.#keepAlive,
+      writer: this.writer,
+      sending: this.sending,
+      credit: this.credit,
+      host: this,
     });
     this.#reader = new FrameReader({
-      ...{ limits, pool, sink: this.#rules, expectsPreface: role.isServer },
+      limits,
+      pool,
+      sink: this.#rules,
+      expectsPreface: role.isServer,
     });
   }
 

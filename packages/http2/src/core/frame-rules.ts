@@ -106,7 +106,10 @@ export class FrameRules implements FrameSink {
     this.#writer = writer;
     this.#keepAlive = options.keepAlive;
     this.peerSettings = new PeerSettings({
-      ...{ isServer: role.isServer, writer, sending, streams: streams.open },
+      isServer: role.isServer,
+      writer,
+      sending,
+      streams: streams.open,
     });
     this.#decoder = new HpackDecoder({
       maxTableBytes: limits.headerTableBytes,

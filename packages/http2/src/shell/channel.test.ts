@@ -206,7 +206,9 @@ test("TLS: the server sees the client's common name and its metadata", async () 
   const secure = await listen(
     { routes: routes() },
     {
-      ...{ cert: SERVER_CERTIFICATE, key: SERVER_KEY, requestCert: true },
+      cert: SERVER_CERTIFICATE,
+      key: SERVER_KEY,
+      requestCert: true,
       ca: [AUTHORITY_CERTIFICATE, NAMELESS_CERTIFICATE],
     },
   );

@@ -327,7 +327,8 @@ test("a request is not given up for a time in which the server itself stood stil
   };
   let nowMs = 0;
   const frozen = await listen({
-    ...{ routes, timers: { after, soon: systemTimers.soon } },
+    routes,
+    timers: { after, soon: systemTimers.soon },
     clock: { monotonicMs: () => nowMs, wallMs: () => 0 },
     observer: { limitReached: ({ limit }) => happened.push(limit) },
   });
@@ -350,7 +351,8 @@ test("shutdown() does not wait for requests that do not go on", async () => {
   const routes = new GrpcRoutes();
   routes.unary("/t.S/Never", () => assert.fail("the request is not whole"));
   const leaving = await listen({
-    ...{ routes, limits: { closeTimeoutMs: 1 } },
+    routes,
+    limits: { closeTimeoutMs: 1 },
     onHttpRequest: (call) => call.readBody({ onChunk() {}, onEnd: () => assert.fail("not whole") }),
   });
   const client = connectHttp2(`http://127.0.0.1:${leaving.port}`);

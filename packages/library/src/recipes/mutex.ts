@@ -88,7 +88,9 @@ export class Mutex {
     const leaving = { if: [{ key, createRevision: token }], do: [{ delete: key }] };
     held.leave = (options) => this.#store.transaction(leaving, options);
     return new Holding({
-      ...{ key, token, lease: held.lease },
+      key,
+      token,
+      lease: held.lease,
       release: turns.releaseOf(held),
     });
   }

@@ -30,7 +30,9 @@ export function takePlace(
     await waitInLine(line, { key, revision }, mayGoOn, signal);
     const whole = store.keySpace.strip(line.keySpace.key(key));
     return new Holding({
-      ...{ key: whole, token: revision, lease },
+      key: whole,
+      token: revision,
+      lease,
       release: (call) => held.end(call),
     });
   });

@@ -52,7 +52,10 @@ export class SmallEtcd {
   ): { store: Store; client: Client } {
     const ports = { clock: this.time, timers: this.time };
     const client = new Client({
-      ...{ ...ports, credentials, endpoints: ["a:1"], random: new SeededRandom(1) },
+      ...ports,
+      credentials,
+      endpoints: ["a:1"],
+      random: new SeededRandom(1),
       connect: ({ text }) => Promise.resolve(this.#channel(text)),
       ...options,
     });

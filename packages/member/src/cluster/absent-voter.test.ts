@@ -5,7 +5,11 @@ import { recordLog } from "../testing/fakes.ts";
 import { AbsentVoter } from "./absent-voter.ts";
 
 const member = (id: bigint, name: string, isLearner = false): Member => ({
-  ...{ id, name, isLearner, peerUrls: [], clientUrls: [] },
+  id,
+  name,
+  isLearner,
+  peerUrls: [],
+  clientUrls: [],
 });
 
 function site(change: {
@@ -31,7 +35,8 @@ function site(change: {
     },
     loop: { run: (action) => action() },
     links: { isActive: () => change.isActive ?? false },
-    ...{ leadership, logger: recordLog().log },
+    leadership,
+    logger: recordLog().log,
   });
   return { voter, calls };
 }

@@ -53,7 +53,15 @@ export class ClusterDuties {
     const { memberId: id, clusterId, store } = disk;
     const { members } = store;
     this.publication = new Publication({
-      ...{ id, clusterId, clock, timers, logger, failed, members, requests, requestTimeoutMs },
+      id,
+      clusterId,
+      clock,
+      timers,
+      logger,
+      failed,
+      members,
+      requests,
+      requestTimeoutMs,
       name: settings.name,
       clientUrls: settings.advertiseClientUrls,
       hasLeader: () => loop.leaderId !== 0n,
@@ -67,14 +75,22 @@ export class ClusterDuties {
       published: options.published,
     });
     this.version = new ClusterVersion({
-      ...{ id, clusterId, logger, failed, members },
+      id,
+      clusterId,
+      logger,
+      failed,
+      members,
       serverVersion: settings.serverVersion,
       backend: disk.backend,
       written: options.written,
     });
     this.#versions = new VersionMonitor(
       {
-        ...{ timers, log: logger, failed, requests, isLeader },
+        timers,
+        log: logger,
+        failed,
+        requests,
+        isLeader,
         timeoutMs: VERSION_TIMEOUT_MS,
         ownId: id,
         ownVersions: () => ({
@@ -98,7 +114,10 @@ export class ClusterDuties {
       proposer.propose(RequestField.ALARM, request, { settled, failed: settled }),
     );
     this.#hashPorts = {
-      ...{ ownId: id, requests, log: logger, timeoutMs: requestTimeoutMs },
+      ownId: id,
+      requests,
+      log: logger,
+      timeoutMs: requestTimeoutMs,
       members: () => members.list,
       hashNow: () =>
         new Promise((resolve, reject) => {
@@ -108,7 +127,9 @@ export class ClusterDuties {
     this.#corruption = new CorruptionMonitor(
       {
         ...this.#hashPorts,
-        ...{ timers, failed, isLeader },
+        timers,
+        failed,
+        isLeader,
         linearizableRead: () =>
           new Promise((resolve, reject) => {
             options.reads.afterReadIndex((error) => (error === null ? resolve() : reject(error)));

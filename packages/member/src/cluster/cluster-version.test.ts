@@ -13,7 +13,11 @@ function started(release: string, stored: string | null) {
   const lines: string[] = [];
   const failures: Error[] = [];
   const version = new ClusterVersion({
-    ...{ id: 1n, clusterId: 2n, serverVersion: release, members, backend },
+    id: 1n,
+    clusterId: 2n,
+    serverVersion: release,
+    members,
+    backend,
     logger: Logger.create({
       level: "info",
       format: "json",

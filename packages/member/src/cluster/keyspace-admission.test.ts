@@ -12,7 +12,10 @@ const OTHERS = [2n, 3n];
 function start(versions: (url: string) => PeerVersions | Promise<PeerVersions>) {
   const members = new Members({ backend: new MemoryBackend(), maxLearners: 1 });
   const member = (id: bigint) => ({
-    ...{ id, name: "", clientUrls: [], isLearner: false },
+    id,
+    name: "",
+    clientUrls: [],
+    isLearner: false,
     peerUrls: [`http://${id}:1`],
   });
   members.replace({
@@ -23,7 +26,10 @@ function start(versions: (url: string) => PeerVersions | Promise<PeerVersions>) 
   const time = new FakeTime();
   let asked = 0;
   const admission = new KeyspaceAdmission({
-    ...{ id: 1n, members, clock: time, logger: { warn: () => {} } },
+    id: 1n,
+    members,
+    clock: time,
+    logger: { warn: () => {} },
     requests: {
       versions: async ([url]) => {
         asked++;

@@ -22,11 +22,17 @@ function changes() {
   const absent = { id: 0n, without: [] as bigint[] };
   const readers: ((error: RequestError | null) => void)[] = [];
   const member: Member = {
-    ...{ id: 1n, name: "a", peerUrls: ["http://a"], clientUrls: [], isLearner: false },
+    id: 1n,
+    name: "a",
+    peerUrls: ["http://a"],
+    clientUrls: [],
+    isLearner: false,
   };
   const members = { list: [member] };
   const part = new MembershipChanges({
-    ...{ localId: 1n, loop, isStrict: true },
+    localId: 1n,
+    loop,
+    isStrict: true,
     members,
     ids: new RequestIds(1n, 0),
     links: { isActive: () => true, isActiveSince: (_id, sinceMs) => sinceMs === 5000 },

@@ -29,9 +29,13 @@ function promotions() {
     node: { status: () => ({ progress }) } as unknown as RawNode,
     requests: new FakePeerRequests(),
     way: {
-      ...{ clock: time, timers: time, requestTimeoutMs: REQUEST_TIMEOUT_MS },
-      ...{ isLeader: () => true, leaderUrls: () => null },
-      ...{ committedIndex: () => 10, appliedIndex: () => 10 },
+      clock: time,
+      timers: time,
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      isLeader: () => true,
+      leaderUrls: () => null,
+      committedIndex: () => 10,
+      appliedIndex: () => 10,
     },
     metrics: {
       learnerPromoteSuccesses: new Counter(),

@@ -18,7 +18,11 @@ function publication() {
   const versions: MembershipSetter[] = [];
   const told = { published: 0, failures: [] as unknown[] };
   const part = new Publication({
-    ...{ id: 1n, clusterId: 9n, name: "a", clientUrls: ["http://a"], requestTimeoutMs: 7000 },
+    id: 1n,
+    clusterId: 9n,
+    name: "a",
+    clientUrls: ["http://a"],
+    requestTimeoutMs: 7000,
     members: {
       get: (id: bigint) => state.members.find((member) => member.id === id),
       get list() {
@@ -28,7 +32,9 @@ function publication() {
       clusterVersion: "3.7.0",
     } as unknown as Members,
     requests: new FakePeerRequests(),
-    ...{ clock: time, timers: time, logger: log },
+    clock: time,
+    timers: time,
+    logger: log,
     hasLeader: () => state.hasLeader,
     propose: (setter, form, waiter) => void proposed.push({ setter, form, waiter }),
     proposeAsLeader: (setter) => {

@@ -102,7 +102,9 @@ export class Publication {
       },
     };
     return settleForm({
-      ...{ clock, timers, signal: this.#stopping.signal },
+      clock,
+      timers,
+      signal: this.#stopping.signal,
       clusterVersion: () => members.clusterVersion,
       askOthers: () =>
         askVersions(

@@ -111,7 +111,10 @@ export function openDisk(
       ...(settings.authTokenTtlMs === undefined ? {} : { tokenTtlMs: settings.authTokenTtlMs }),
     });
     const bridged = bridgeLostTail(opened, {
-      ...{ store, snapshotFiles, logger, file: directory.snapDirectory },
+      store,
+      snapshotFiles,
+      logger,
+      file: directory.snapDirectory,
       isForced: settings.forceNewCluster,
     });
     const kept = settings.forceNewCluster ? forced(bridged, store, logger) : bridged;
@@ -267,7 +270,10 @@ function forced(opened: OpenedLog, store: Store, logger: Logger): OpenedLog {
   // A member that was just bootstrapped has nobody to remove.
   if (opened.initialPeers !== null) return opened;
   const log = forceNewCluster({
-    ...{ memberId, confState, hardState, entries },
+    memberId,
+    confState,
+    hardState,
+    entries,
     snapshotIndex: snapshot.index,
     consistentIndex: store.appliedIndex,
   });

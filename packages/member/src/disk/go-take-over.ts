@@ -227,7 +227,9 @@ function chooseStart(task: PreparationTask, log: LockedLog, facts: DatabaseFacts
     const tree = file === null ? null : treeOf(task, file, marker);
     if (tree !== null || facts.hasMembers) {
       return {
-        ...{ marker, confState: storedConfState(confState), membership: tree },
+        marker,
+        confState: storedConfState(confState),
+        membership: tree,
         keyspace: tree?.keyspace ?? UNKNOWN_KEYSPACE,
       };
     }

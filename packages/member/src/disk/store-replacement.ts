@@ -54,7 +54,10 @@ export class StoreReplacement {
       }
       try {
         disk.store.reload(disk.backend, {
-          ...{ index, term, confState: confState!, membership: tree },
+          index,
+          term,
+          confState: confState!,
+          membership: tree,
           // A copy of a store holds the keyspace.
           keyspace: isCopy ? null : (tree?.keyspace ?? null),
         });

@@ -53,7 +53,9 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
     },
     readIndexes: { tick: () => {} },
     clock: { monotonicMs: () => time.monotonicMs() + standing.ms, wallMs: () => 0 },
-    ...{ timers: time, metrics, logger: log },
+    timers: time,
+    metrics,
+    logger: log,
     settings: {
       heartbeatIntervalMs: HEARTBEAT_MS,
       electionTimeoutMs: ELECTION_MS,

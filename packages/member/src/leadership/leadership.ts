@@ -68,7 +68,8 @@ export class Leadership implements Leading {
     this.#pause = new ElectionPause(MAX_PAUSED_ELECTIONS * electionTicks);
     this.#diskLag = new DiskLag(MAX_DISK_LAG_ELECTIONS * electionTicks);
     this.#ticker = new Ticker({
-      ...{ clock, timers },
+      clock,
+      timers,
       intervalMs: settings.heartbeatIntervalMs,
       ticked: (times) => this.#onTick(times),
     });

@@ -30,7 +30,9 @@ function start({ nodesCount, atOnce }: { nodesCount: number; atOnce: number }) {
         return true;
       },
     },
-    ...{ clock: time, timers: time, guarded: (action: () => void) => action() },
+    clock: time,
+    timers: time,
+    guarded: (action: () => void) => action(),
   });
   expiry.start();
   const apply = (): void => {

@@ -18,7 +18,10 @@ function start(options: { other: PeerVersions | null }) {
   const members = new Members({ backend, maxLearners: 1 });
   members.replace({
     members: [1n, 2n].map((id) => ({
-      ...{ id, name: "", clientUrls: [], isLearner: false },
+      id,
+      name: "",
+      clientUrls: [],
+      isLearner: false,
       peerUrls: [`http://${id}:1`],
     })),
     removedIds: [],
@@ -50,7 +53,9 @@ function start(options: { other: PeerVersions | null }) {
       },
     },
     goMembers: new GoMembers({
-      ...{ id: 1n, members, clock: time },
+      id: 1n,
+      members,
+      clock: time,
       requests: {
         versions: async () => {
           if (state.other === null) throw new PeerRequestError("it is down");

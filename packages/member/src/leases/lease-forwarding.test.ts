@@ -84,7 +84,9 @@ function watched<T>(promise: Promise<T>): { outcome: T | ErrorCode | "waiting" }
 }
 
 const lease = new PeerLease({
-  ...{ id: ID, ttl: 30, grantedTtl: 60 },
+  id: ID,
+  ttl: 30,
+  grantedTtl: 60,
   packedKeys: new Uint8Array(0),
 });
 

@@ -6,8 +6,16 @@ import type { ApplyOutcome, WatchHub } from "@kvorum/store";
 import { ApplyQueue } from "./apply-queue.ts";
 
 const OUTCOME: ApplyOutcome = {
-  ...{ requestField: 0, requestId: 0n, answer: null, error: null, confChange: null },
-  ...{ raiseNoSpace: false, compaction: null, keyspace: null, fault: null, isReplay: false },
+  requestField: 0,
+  requestId: 0n,
+  answer: null,
+  error: null,
+  confChange: null,
+  raiseNoSpace: false,
+  compaction: null,
+  keyspace: null,
+  fault: null,
+  isReplay: false,
 };
 
 /** Entries are applied at once, or in as many steps as `stepsOf` says, and carry their index as id. */
@@ -49,7 +57,10 @@ function make(options: { stepsOf?: ReadonlyMap<number, number> } = {}) {
         failed: () => assert.fail("every entry is applied"),
       }),
     },
-    ...{ clock: time, timers: time, sliceMs: 0, appliedIndex: 4 },
+    clock: time,
+    timers: time,
+    sliceMs: 0,
+    appliedIndex: 4,
     run: (turn) => {
       log.push("turn");
       turn();

@@ -5,14 +5,20 @@ import { LinearizableReads } from "./linearizable-reads.ts";
 
 function reads() {
   const loop = {
-    ...{ appliedIndex: 5, committedIndex: 5, hasStopped: false, term: 3, scheduled: 0 },
-    ...{ changesCount: 0, hasCommittedInTerm: true },
+    appliedIndex: 5,
+    committedIndex: 5,
+    hasStopped: false,
+    term: 3,
+    scheduled: 0,
+    changesCount: 0,
+    hasCommittedInTerm: true,
     schedule: () => void loop.scheduled++,
   };
   const leadership = { isLeader: true, isOnlyVoter: true };
   const readers: ((error: RequestError | null) => void)[] = [];
   const part = new LinearizableReads({
-    ...{ loop, leadership },
+    loop,
+    leadership,
     readIndexes: { add: (reader) => void readers.push(reader) },
     clock: { monotonicMs: () => 0, wallMs: () => 0 },
   });

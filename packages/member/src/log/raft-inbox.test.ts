@@ -21,7 +21,8 @@ function make() {
   const proposals = new PendingRequests(0);
   const clock = new FakeTime();
   const queue = new RaftInbox({
-    ...{ proposals, clock },
+    proposals,
+    clock,
     mayChange: ({ nodeId }) => nodeId !== 6n,
     refuse: ({ from }) => void taken.push(`refused ${from}`),
     node: {

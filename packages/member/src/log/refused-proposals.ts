@@ -37,8 +37,12 @@ export function refusalOf(
   for (const [i, id] of ids.entries()) view.setBigUint64(i * ID_BYTES, id);
   return {
     ...raftpb.createMessage(),
-    ...{ type: MessageType.MsgAppResp, to: proposal.from, from: leader.id, term: leader.term },
-    ...{ reject: true, context },
+    type: MessageType.MsgAppResp,
+    to: proposal.from,
+    from: leader.id,
+    term: leader.term,
+    reject: true,
+    context,
   };
 }
 

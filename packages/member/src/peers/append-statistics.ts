@@ -119,7 +119,12 @@ export class AppendStatistics {
     const averageMs = successes === 0 ? 0 : follower.sumMs / successes;
     const variance = successes === 0 ? 0 : follower.sumOfSquares / successes - averageMs ** 2;
     return {
-      ...{ successes, failures, currentMs, averageMs, minimumMs, maximumMs },
+      successes,
+      failures,
+      currentMs,
+      averageMs,
+      minimumMs,
+      maximumMs,
       standardDeviationMs: Math.sqrt(Math.max(0, variance)),
     };
   }
@@ -141,8 +146,14 @@ export class AppendStatistics {
     let follower = this.#followers.get(id);
     if (follower === undefined) {
       follower = {
-        ...{ sentMs: null, currentMs: 0, sumMs: 0, sumOfSquares: 0 },
-        ...{ minimumMs: Number.POSITIVE_INFINITY, maximumMs: 0, successes: 0, failures: 0 },
+        sentMs: null,
+        currentMs: 0,
+        sumMs: 0,
+        sumOfSquares: 0,
+        minimumMs: Number.POSITIVE_INFINITY,
+        maximumMs: 0,
+        successes: 0,
+        failures: 0,
       };
       this.#followers.set(id, follower);
     }

@@ -17,7 +17,9 @@ test("while too much waits for the disk, only messages pass that bring no load",
   const { log, lines } = recordLog();
   const refused: raftpb.Message[] = [];
   const backlog = new StoreBacklog({
-    ...{ backend, limits, logger: log },
+    backend,
+    limits,
+    logger: log,
     refused: (proposal) => void refused.push(proposal),
   });
   const passing = [
@@ -47,7 +49,9 @@ test("a member that stops takes no more entries, and passes requests on unless i
   const heartbeat = message(MessageType.MsgHeartbeat);
   for (const isLeader of [false, true]) {
     const backlog = new StoreBacklog({
-      ...{ backend: { pendingBytes: 0 }, limits, logger: recordLog().log },
+      backend: { pendingBytes: 0 },
+      limits,
+      logger: recordLog().log,
       refused: () => assert.fail("a member that stops answers nobody"),
     });
     backlog.end({ isLeader });

@@ -105,7 +105,11 @@ function siteOn(
   // One step for each turn.
   const jobs = new SlicedJobs({ clock: systemClock, timers: wakefulTimers, sliceMs: 0 });
   const store = Store.open({
-    ...{ backend, crc32c, minLeaseTtlSeconds: 1, quotaBackendBytes: 0, readSizes },
+    backend,
+    crc32c,
+    minLeaseTtlSeconds: 1,
+    quotaBackendBytes: 0,
+    readSizes,
   });
   const budget = new ReadBudget({ limitBytes, maxWaiting: 100 });
   const reads = new LargeReads({ store, backend, readers, jobs, budget });
@@ -414,8 +418,12 @@ function randomTxn(random: SeededRandom, depth = 0): TxnFields {
   const range = () => ({
     key: Buffer.from(`k${random.below(30)}`),
     rangeEnd: Buffer.from(["", "k3", "l", "\0"][random.below(4)]!),
-    ...{ limit: sometimes(20), sortOrder: sometimes(3), sortTarget: sometimes(5) },
-    ...{ keysOnly: sometimes(2) > 0, countOnly: sometimes(2) > 0, minModRevision: sometimes(200) },
+    limit: sometimes(20),
+    sortOrder: sometimes(3),
+    sortTarget: sometimes(5),
+    keysOnly: sometimes(2) > 0,
+    countOnly: sometimes(2) > 0,
+    minModRevision: sometimes(200),
   });
   const ops = () =>
     Array.from({ length: random.below(5) }, () =>

@@ -6,8 +6,11 @@ import { SlicedReaders } from "./sliced-readers.ts";
 
 const form = {
   order: { by: "listed", isDescending: false },
-  ...{ limit: Number.POSITIVE_INFINITY, hasValues: true, hasLeases: true },
-  ...{ pieceBytes: 1024, maxRecords: 1 },
+  limit: Number.POSITIVE_INFINITY,
+  hasValues: true,
+  hasLeases: true,
+  pieceBytes: 1024,
+  maxRecords: 1,
 } as const;
 
 test("a reading that ends early hears nothing, and leaves no timer behind", async () => {

@@ -32,7 +32,9 @@ function simulate(
   const members = [0, 1, 2].map(
     (id) =>
       new AutoCompaction({
-        ...{ policy, clock: time, timers: time },
+        policy,
+        clock: time,
+        timers: time,
         isLeader: () => leader(time.monotonicMs()) === id,
         revision: () => revisionAt(time.monotonicMs()),
         compactRevision: () => compactRevision,

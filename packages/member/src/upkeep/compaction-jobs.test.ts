@@ -25,7 +25,9 @@ function compaction(compactionBatchLimit = 1) {
   };
   const jobs = new CompactionJobs({
     store: store as unknown as Store,
-    ...{ clock: time, timers: time, logger: recordLog().log },
+    clock: time,
+    timers: time,
+    logger: recordLog().log,
     settings: { compactionSleepIntervalMs: 10, compactionBatchLimit },
     guarded: (action) => action(),
     commit: () => steps.push("commit"),

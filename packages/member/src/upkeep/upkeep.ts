@@ -58,7 +58,12 @@ export class Upkeep {
     const { store } = disk;
     this.#confIndex = disk.snapshot.index;
     this.snapshots = new Snapshots({
-      ...{ disk, clock, settings, logger, guarded, failed },
+      disk,
+      clock,
+      settings,
+      logger,
+      guarded,
+      failed,
       isAlone: () => store.members.list.length <= 1,
       holdsLog: () => outgoing.holdsLog,
       confStateAt: (index) => (index < this.#confIndex ? null : this.#confState()),
@@ -66,7 +71,9 @@ export class Upkeep {
       recorded: () => loop.schedule(),
     });
     this.commits = new BackendCommits({
-      ...{ timers, settings, guarded },
+      timers,
+      settings,
+      guarded,
       backend: disk.backend,
       committed: () => {
         this.#observeCommits();
@@ -76,11 +83,18 @@ export class Upkeep {
     });
     this.catchUp = new CatchUp({ hub: store.watchHub, timers, guarded });
     this.compactions = new CompactionJobs({
-      ...{ store, timers, clock, settings, guarded, logger },
+      store,
+      timers,
+      clock,
+      settings,
+      guarded,
+      logger,
       commit: () => this.commits.commitNow(),
     });
     this.#keyspaceCleaning = new KeyspaceCleaning({
-      ...{ keyspace: store.keyspace, timers, guarded },
+      keyspace: store.keyspace,
+      timers,
+      guarded,
       commit: () => this.commits.commitNow(),
     });
     this.#autoCompaction =
@@ -88,7 +102,8 @@ export class Upkeep {
         ? null
         : new AutoCompaction({
             policy: settings.autoCompaction,
-            ...{ clock, timers },
+            clock,
+            timers,
             compact: (revision) => {
               const request = etcdserverpb.encodeCompactionRequest({ revision });
               proposer.proposeQuietly(RequestField.COMPACTION, request);

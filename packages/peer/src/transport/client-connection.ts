@@ -99,7 +99,9 @@ export class ClientConnection {
         ? { path: target.socketPath, onread }
         : {
             ...target,
-            ...{ lookup: this.#context.names.lookup, autoSelectFamily: false, onread },
+            lookup: this.#context.names.lookup,
+            autoSelectFamily: false,
+            onread,
             ...(localAddress === null ? {} : { localAddress }),
           };
     if (!isTls) return connectTcp({ ...way, noDelay: true });

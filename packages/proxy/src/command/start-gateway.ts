@@ -47,7 +47,10 @@ export const startGateway: RunProxy = async (flags, words, process) => {
   if (remotes.length === 0) return refuse("no endpoints found\n");
   const members = new Remotes(remotes, log);
   const gateway = new TcpGateway({
-    ...{ ...listen, remotes: members, timers, log },
+    ...listen,
+    remotes: members,
+    timers,
+    log,
     retryDelayMs: flags.durationMs("retry-delay"),
   });
   try {
@@ -57,7 +60,11 @@ export const startGateway: RunProxy = async (flags, words, process) => {
   }
   process.onStop(async () => gateway.close());
   followEndpoints({
-    ...{ source, current: endpoints, client: null, timers, log },
+    source,
+    current: endpoints,
+    client: null,
+    timers,
+    log,
     syncIntervalMs: 0,
     onChange: (changed) => members.replace(changed.map(parseRemote)),
   });

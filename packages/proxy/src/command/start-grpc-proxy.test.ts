@@ -15,7 +15,11 @@ async function start(...flags: readonly string[]): Promise<readonly [number, str
         errors += text;
       },
     },
-    ...{ environment: {}, pid: 1, hostName: "here", clock: systemClock, timers: systemTimers },
+    environment: {},
+    pid: 1,
+    hostName: "here",
+    clock: systemClock,
+    timers: systemTimers,
     listen: () => Promise.reject(new Error("taken")),
     onStop() {},
     serveProfile: () => false,

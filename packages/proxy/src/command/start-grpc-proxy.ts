@@ -46,7 +46,10 @@ export const startGrpcProxy: RunProxy = async (flags, _words, process) => {
     throw error;
   }
   const proxy = new GrpcProxy({
-    ...{ source, endpoints, tls, log },
+    source,
+    endpoints,
+    tls,
+    log,
     endpointsSyncIntervalMs: flags.durationMs("endpoints-auto-sync-interval"),
     keepaliveTimeMs: flags.durationMs("dial-keepalive-time"),
     keepaliveTimeoutMs: flags.durationMs("dial-keepalive-timeout"),

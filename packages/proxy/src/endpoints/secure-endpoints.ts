@@ -38,7 +38,9 @@ function probe(
   }
   return new Promise((resolve) => {
     const socket = connect({
-      ...{ host: address.host, port: address.port, servername: domain },
+      host: address.host,
+      port: address.port,
+      servername: domain,
       ca: Buffer.from(ca ?? defaultAuthorities(process.env)),
       timeout: PROBE_TIMEOUT_MS,
     });

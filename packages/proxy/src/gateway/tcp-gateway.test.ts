@@ -14,7 +14,11 @@ test("TcpGateway has the system look after both sides of a silent connection", a
   t.after(() => member.close());
   const { port } = member.address() as AddressInfo;
   const gateway = new TcpGateway({
-    ...{ host: "127.0.0.1", port: 0, retryDelayMs: 60_000, timers: new FakeTime(), log: silentLog },
+    host: "127.0.0.1",
+    port: 0,
+    retryDelayMs: 60_000,
+    timers: new FakeTime(),
+    log: silentLog,
     remotes: new Remotes([parseRemote(`127.0.0.1:${port}`)], silentLog),
   });
   const ownPort = await gateway.listen();

@@ -31,7 +31,10 @@ test("a proxy that may not register gives its lease back", async () => {
   await new Promise<void>((resolve) => listener.listen(0, "127.0.0.1", resolve));
   const client = connect((listener.address() as { readonly port: number }).port);
   const registration = new Registration({
-    ...{ client, prefix: "proxies", log: silentLog, timers: systemTimers },
+    client,
+    prefix: "proxies",
+    log: silentLog,
+    timers: systemTimers,
     namespace: new Namespace(utf8ToBytes("n/")),
   });
   const held = registration.hold({ name: "here", clientUrl: "proxy:1" }, 60);

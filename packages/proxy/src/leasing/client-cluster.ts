@@ -60,7 +60,9 @@ export class ClientCluster implements LeasingCluster {
   watch(keys: KeyRange, startRevision: number): RecordWatch {
     // A member without a leader would tell nothing.
     const options = {
-      ...{ requireLeader: true, waitsForLeader: true, yieldsCreation: true },
+      requireLeader: true,
+      waitsForLeader: true,
+      yieldsCreation: true,
       checksProgress: true,
     };
     const connection = new WatchConnection(this.#client, options);

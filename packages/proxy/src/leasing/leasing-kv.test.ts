@@ -36,7 +36,12 @@ function startProxy(cluster: SimulatedCluster, speed = 1, token?: string): Proxy
   const link = new SimulatedLink(cluster);
   const log = Logger.create({ level: "fatal", format: "json", sinks: [], clock });
   const leasing = new LeasingKv({
-    ...{ prefix: PREFIX, cluster: link, direct: link, clock, timers: time, log },
+    prefix: PREFIX,
+    cluster: link,
+    direct: link,
+    clock,
+    timers: time,
+    log,
   });
   leasing.start();
   const call = async (path: string, bytes: Uint8Array): Promise<Uint8Array> =>

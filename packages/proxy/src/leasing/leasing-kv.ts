@@ -84,8 +84,12 @@ export class LeasingKv implements KvService {
       onRenewed: () => this.#checkRights(),
     });
     this.#rightOfWay = new RightOfWay({
-      ...{ cluster, timers, records: this.#records, session: this.#session },
-      ...{ keys: this.#keys, givenUp: this.#givenUp },
+      cluster,
+      timers,
+      records: this.#records,
+      session: this.#session,
+      keys: this.#keys,
+      givenUp: this.#givenUp,
     });
     this.#listener = new RecordListener({
       ...options,

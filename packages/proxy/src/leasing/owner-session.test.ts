@@ -32,7 +32,10 @@ function start() {
           if (state.ttl >= 0) return state.ttl;
           const text = "unreachable";
           throw new ClientError({
-            ...{ code: "Other", status: 14, description: text, message: text },
+            code: "Other",
+            status: 14,
+            description: text,
+            message: text,
             outcome: "may have happened",
           });
         }),

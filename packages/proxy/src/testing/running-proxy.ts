@@ -9,7 +9,10 @@ import { GrpcProxy, type GrpcProxyOptions } from "../grpc-proxy.ts";
 const CALL_MS = 30_000;
 
 export const silentLog = Logger.create({
-  ...{ level: "fatal", format: "json", sinks: [], clock: systemClock },
+  level: "fatal",
+  format: "json",
+  sinks: [],
+  clock: systemClock,
 });
 
 export interface RunningProxy {
@@ -24,15 +27,32 @@ export async function startProxy(
 ): Promise<RunningProxy> {
   const proxy = new GrpcProxy({
     source: {
-      ...{ endpoints, srvDomain: "", srvName: "" },
-      ...{ isDiscoveryInsecure: true, discoveryCa: null },
+      endpoints,
+      srvDomain: "",
+      srvName: "",
+      isDiscoveryInsecure: true,
+      discoveryCa: null,
     },
-    ...{ endpoints, endpointsSyncIntervalMs: 0, tls: null, ownTls: null },
-    ...{ keepaliveTimeMs: 0, keepaliveTimeoutMs: 0 },
-    ...{ maxSendBytes: 1 << 21, maxReceiveBytes: 1 << 30 },
-    ...{ namespace: "", isOrdered: false, leasingPrefix: "", advertiseClientUrl: "" },
-    ...{ hostName: "here", resolverPrefix: "", resolverTtlSeconds: 0, http2: {} },
-    ...{ logsCalls: false, clock: systemClock, timers: systemTimers, log: silentLog },
+    endpoints,
+    endpointsSyncIntervalMs: 0,
+    tls: null,
+    ownTls: null,
+    keepaliveTimeMs: 0,
+    keepaliveTimeoutMs: 0,
+    maxSendBytes: 1 << 21,
+    maxReceiveBytes: 1 << 30,
+    namespace: "",
+    isOrdered: false,
+    leasingPrefix: "",
+    advertiseClientUrl: "",
+    hostName: "here",
+    resolverPrefix: "",
+    resolverTtlSeconds: 0,
+    http2: {},
+    logsCalls: false,
+    clock: systemClock,
+    timers: systemTimers,
+    log: silentLog,
     ...more,
   });
   const listener: Server = createServer((socket) => proxy.http2.accept(socket, null));

@@ -67,7 +67,9 @@ export class ReadChecks {
   async #read({ token, key, rangeEnd }: ReadQuestion): Promise<Verdict> {
     const request = {
       key: key.length === 0 ? FIRST_KEY : key,
-      ...{ rangeEnd, serializable: true, countOnly: true },
+      rangeEnd,
+      serializable: true,
+      countOnly: true,
     };
     try {
       await this.#client.unary(kv.range, request, { token, timeoutMs: OWN_CALL_TIMEOUT_MS });

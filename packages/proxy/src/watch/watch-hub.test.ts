@@ -65,7 +65,9 @@ test("a watcher joins an open watch only where the cluster lets it read, and the
   const { proxy, port, close } = await startProxy([await cluster.listen()], { namespace: "n/" });
   const client = connect(port);
   const connection = new WatchConnection(client, {
-    ...{ requireLeader: false, yieldsCreation: true, token: "t" },
+    requireLeader: false,
+    yieldsCreation: true,
+    token: "t",
   });
   const open = (): AsyncIterator<WatchResponse> => {
     const watch: Watch = connection.watch({ key });

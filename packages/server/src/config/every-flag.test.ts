@@ -61,14 +61,23 @@ function isUsed(path: string): boolean {
 /** A value other than the default, as the command line has it. */
 const samples: { readonly [K in FlagKind]?: string } = {
   boolean: "true",
-  ...{ uint: "7", uint32: "7", uint64: "7", int: "7", int64: "7", duration: "7s", text: "x" },
-  ...{
-    urls: "http://127.0.0.1:7",
-    optionalUrls: "http://127.0.0.1:7",
-    origins: "http://a.example",
-  },
-  ...{ list: "x", set: "x", clusterState: "existing", gates: "CompactHashCheck=true" },
-  ...{ deprecation: "gone", fallback: "proxy", proxyMode: "on" },
+  uint: "7",
+  uint32: "7",
+  uint64: "7",
+  int: "7",
+  int64: "7",
+  duration: "7s",
+  text: "x",
+  urls: "http://127.0.0.1:7",
+  optionalUrls: "http://127.0.0.1:7",
+  origins: "http://a.example",
+  list: "x",
+  set: "x",
+  clusterState: "existing",
+  gates: "CompactHashCheck=true",
+  deprecation: "gone",
+  fallback: "proxy",
+  proxyMode: "on",
 };
 const ownSamples: { readonly [N in FlagName]?: string } = {
   "auto-compaction-mode": "revision",

@@ -108,7 +108,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#startedMs = clock.monotonicMs();
     this.#stall = new OutputStall({ exchange, timers, limitMs: limits.outputStallTimeoutMs });
     this.#output = new TextOutput({
-      ...{ exchange, timers },
+      exchange,
+      timers,
       onFull: () => this.#stall.watch(),
       onIdle: () => this.#roomIsBack(),
     });

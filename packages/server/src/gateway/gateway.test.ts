@@ -389,8 +389,14 @@ test("a long body is looked at in several turns, though all of it is there", asy
     if (!isPaused) reader!.onEnd();
   };
   const exchange: Partial<HttpExchange> = {
-    ...{ method: "POST", headers: [], remoteAddress: "a", isConversation: false },
-    ...{ header: () => undefined, setHeader: () => {}, onGone: () => {}, onDrain: () => {} },
+    method: "POST",
+    headers: [],
+    remoteAddress: "a",
+    isConversation: false,
+    header: () => undefined,
+    setHeader: () => {},
+    onGone: () => {},
+    onDrain: () => {},
     readBody: (given) => {
       reader = given;
       read();

@@ -35,9 +35,15 @@ class Client {
     remoteAddress = "here",
   ) {
     const exchange = {
-      ...{ method: "POST", target: PATH, headers: Object.entries(headers), remoteAddress },
-      ...{ isSecure: false, tlsCommonName: null, isConversation: false },
-      ...{ bufferedBytes: 0, takenBytes: 0 },
+      method: "POST",
+      target: PATH,
+      headers: Object.entries(headers),
+      remoteAddress,
+      isSecure: false,
+      tlsCommonName: null,
+      isConversation: false,
+      bufferedBytes: 0,
+      takenBytes: 0,
       header: (name: string) => headers[name],
       setHeader: () => {},
       respond: (status: number) => {

@@ -116,8 +116,10 @@ test("a long range in a transaction becomes text as it comes, wherever it is cut
   const seed = 11;
   const random = new SeededRandom(seed);
   const kvs = Array.from({ length: 40 }, (_, i) => ({
-    ...{ key: Buffer.from(`key ${i}`), value: Buffer.alloc(i === 30 ? 70_000 : 2000, i) },
-    ...{ version: i, lease: 9n },
+    key: Buffer.from(`key ${i}`),
+    value: Buffer.alloc(i === 30 ? 70_000 : 2000, i),
+    version: i,
+    lease: 9n,
   }));
   const range = { responseRange: { header: { revision: 4 }, kvs, more: true, count: 41 } };
   const nested = { responseTxn: { header: {}, responses: [range] } };

@@ -21,7 +21,8 @@ function opened() {
     end: () => void log.push("end"),
   };
   const output = new TextOutput({
-    ...{ exchange, timers },
+    exchange,
+    timers,
     onFull: () => log.push("full"),
     onIdle: () => log.push("idle"),
   });

@@ -27,7 +27,8 @@ async function openSite(t: TestContext, idleTimeoutMs: number): Promise<Site> {
   const listener = new ClientListener({
     address: { url: "http://127.0.0.1:0", host: "127.0.0.1", port: 0, path: null },
     maxConnections: 100,
-    ...{ timers: time, clock: time },
+    timers: time,
+    clock: time,
   });
   await listener.listen();
   const endpoint = new HttpEndpoint({

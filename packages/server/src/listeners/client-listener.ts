@@ -102,8 +102,10 @@ export class ClientListener {
       options.held ??
       new HeldConnections({ maxCount: options.maxConnections, timers: this.#timers });
     const socketOptions = {
-      ...{ noDelay: true, highWaterMark: 1 << 18 },
-      ...{ keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS },
+      noDelay: true,
+      highWaterMark: 1 << 18,
+      keepAlive: true,
+      keepAliveInitialDelay: KEEP_ALIVE_MS,
     };
     this.#server = net.createServer(socketOptions, (socket) => this.#accept(socket));
     this.#server.maxConnections = options.maxConnections;

@@ -8,8 +8,16 @@ import type { RequestTiming } from "./request-timing.ts";
 import { ResponseHeaders } from "./response-header.ts";
 
 const APPLIED: ApplyOutcome = {
-  ...{ requestField: 6, requestId: 1n, answer: null, error: null, confChange: null },
-  ...{ raiseNoSpace: false, compaction: null, keyspace: null, fault: null, isReplay: false },
+  requestField: 6,
+  requestId: 1n,
+  answer: null,
+  error: null,
+  confChange: null,
+  raiseNoSpace: false,
+  compaction: null,
+  keyspace: null,
+  fault: null,
+  isReplay: false,
 };
 const ANSWER = { revision: 9, body: new Uint8Array(0) };
 
@@ -19,7 +27,8 @@ function make() {
   const waiter = new CallWaiter(
     {
       headers: new ResponseHeaders({ clusterId: 1n, memberId: 1n }),
-      ...{ appliedTerm: 1, nowMs: 0 },
+      appliedTerm: 1,
+      nowMs: 0,
       timing: { proposal: () => {} } as unknown as RequestTiming,
       whenCompacted: (revision, done) => void waiting.push({ revision, done }),
     },

@@ -222,7 +222,8 @@ test("createTls() refuses files that do not fit, in etcd's words", async (t) => 
 function dial(port: number, options: ConnectionOptions, servername?: string): Promise<string> {
   return new Promise((resolve) => {
     const socket: TLSSocket = connect({
-      ...{ host: "127.0.0.1", port },
+      host: "127.0.0.1",
+      port,
       ...(servername === undefined ? {} : { servername }),
       ...options,
     });
@@ -268,7 +269,8 @@ test("dialPeer() shows the separate client pair", async (t) => {
   const { directory, peer, ca } = files(t);
   const site = await openSite(t, {
     files: {
-      ...{ certFile: join(directory, "member.pem"), keyFile: join(directory, "member.key") },
+      certFile: join(directory, "member.pem"),
+      keyFile: join(directory, "member.key"),
       trustedCaFile: ca,
     },
   });

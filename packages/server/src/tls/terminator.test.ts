@@ -244,7 +244,9 @@ test("sessions are never resumed", async (t) => {
     const options = { ...client, minVersion: version, maxVersion: version } as const;
     let session: Buffer | undefined;
     const socket = connect({
-      ...{ host: "127.0.0.1", port: site.port, rejectUnauthorized: false },
+      host: "127.0.0.1",
+      port: site.port,
+      rejectUnauthorized: false,
       ...options,
     });
     socket.on("session", (given: Buffer) => {
@@ -364,8 +366,12 @@ test("a peer that does not trust this member's certificate leaves a line in the 
   for (const version of ["TLSv1.2", "TLSv1.3"] as const) {
     const versions = { minVersion: version, maxVersion: version };
     const socket = connect({
-      ...{ host: "127.0.0.1", port: site.port, ca: [other.cert], ...versions },
-      ...{ cert: client.cert, key: client.key },
+      host: "127.0.0.1",
+      port: site.port,
+      ca: [other.cert],
+      ...versions,
+      cert: client.cert,
+      key: client.key,
     });
     socket.on("error", () => {});
     socket.on("connect", () => ports.push(socket.localPort));

@@ -69,7 +69,10 @@ export class TlsTerminator {
     const slowest = side.handshakes.slowestOver(remoteAddress, side.clock.monotonicMs());
     if (slowest !== null) slowest.destroy(new TooManyHandshakes());
     const handshake: Handshake = {
-      ...{ raw, remoteAddress, remotePort, reason: null },
+      raw,
+      remoteAddress,
+      remotePort,
+      reason: null,
       timer: this.#limitTime(() => handshake),
     };
     raw.on("error", (error) => {

@@ -61,7 +61,11 @@ export class OtlpCollector implements Collector {
     if (this.#channel?.isUsable === true) return this.#channel;
     const { host, port, lookup, clock, timers } = this.#options;
     this.#channel = await GrpcChannel.connect({
-      ...{ host, port, lookup, clock, timers },
+      host,
+      port,
+      lookup,
+      clock,
+      timers,
       connectTimeoutMs: EXPORT_TIMEOUT_MS,
       signal: this.#closing.signal,
     });

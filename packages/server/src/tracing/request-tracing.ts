@@ -39,7 +39,10 @@ export class RequestTracing {
     const { clock, logger, names, settings, timers } = options;
     const { address, instanceId, serviceName, samplesPerMillion } = settings;
     const collector = new OtlpCollector({
-      ...{ clock, timers, host: address.hostname, port: Number(address.port) },
+      clock,
+      timers,
+      host: address.hostname,
+      port: Number(address.port),
       lookup: names.lookup,
       scope: SCOPE,
       resource: encodeResource([
@@ -52,7 +55,8 @@ export class RequestTracing {
     this.#exporter = exporter;
     this.routes = new TracedRoutes(
       new Tracer({
-        ...{ clock, samplesPerMillion },
+        clock,
+        samplesPerMillion,
         randomHex: (bytes) => randomBytes(bytes).toString("hex"),
         random: Math.random,
         finished: (span) => exporter.add(span),

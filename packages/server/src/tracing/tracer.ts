@@ -100,7 +100,8 @@ export class ServerSpan {
       // Nothing ends before it begins, wherever the times were taken.
       endMs: Math.max(startedMs, endedMs) + this.#offsetMs,
       attributes: [],
-      ...{ name, error },
+      name,
+      error,
     });
   }
 
@@ -116,7 +117,8 @@ export class ServerSpan {
       kind: "server",
       startMs: this.#startedMs + this.#offsetMs,
       endMs: this.nowMs + this.#offsetMs,
-      ...{ attributes, error },
+      attributes,
+      error,
     });
   }
 }

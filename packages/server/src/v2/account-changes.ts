@@ -74,7 +74,8 @@ export class AccountChanges {
     }
     const given = user === ROOT && !roles.includes(ROOT) ? [...roles, ROOT] : roles;
     const created = {
-      ...{ user, password: await this.#hash(password) },
+      user,
+      password: await this.#hash(password),
       roles: given.length === 0 ? null : given,
     };
     const isDone = await this.#create(userPath(user), encodeUser(created));
@@ -113,7 +114,8 @@ export class AccountChanges {
         );
       }
       const updated = {
-        ...{ user: name, password: password ?? old.password },
+        user: name,
+        password: password ?? old.password,
         roles: [...roles].sort(),
       };
       return [updated, encodeUser(updated)];

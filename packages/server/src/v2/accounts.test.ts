@@ -33,7 +33,9 @@ test("Access lets strangers act as root only while both kinds of accounts are of
   const { accounts, put } = start();
   const auth = { isEnabled: false, user: () => undefined };
   const access = new Access({
-    ...{ accounts, member: { store: { auth } }, trustsCertificates: false },
+    accounts,
+    member: { store: { auth } },
+    trustsCertificates: false,
     // Nobody sends a password.
     passwords: {} as ConstructorParameters<typeof Access>[0]["passwords"],
   });
@@ -62,7 +64,9 @@ test("Access takes a root of the v3 accounts for one while those of the v2 API a
   ]);
   const auth = { isEnabled: true, user: (name: string) => users.get(name) };
   const access = new Access({
-    ...{ accounts, member: { store: { auth } }, trustsCertificates: false },
+    accounts,
+    member: { store: { auth } },
+    trustsCertificates: false,
     passwords: new Passwords(plainPasswords),
   });
   const verdict = async (credentials: string, meanwhile = () => {}): Promise<boolean | null> => {

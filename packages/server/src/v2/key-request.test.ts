@@ -12,7 +12,10 @@ test("readKeyRequest() keeps every key below the root of the users' keys", () =>
     ["/x/../../0/version", "/1/0/version"],
   ] as const) {
     const { path: read } = readKeyRequest({
-      ...{ method: "PUT", key, form: new Form([]), now: 0n },
+      method: "PUT",
+      key,
+      form: new Form([]),
+      now: 0n,
     });
     assert.equal(read, path, key);
   }

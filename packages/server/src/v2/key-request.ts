@@ -74,14 +74,24 @@ export function readKeyRequest(options: {
   }
   const isRead = method === "GET" || method === "HEAD";
   return {
-    ...{ path, isRecursive, isSorted, isWatch, isStream, isBrief },
+    path,
+    isRecursive,
+    isSorted,
+    isWatch,
+    isStream,
+    isBrief,
     isQuorum: isQuorum && method === "GET",
     // An index beyond what is counted exactly never comes.
     waitIndex: Number(waitIndex),
     change: isRead
       ? null
       : {
-          ...{ method: method as "PUT", path, value, isDirectory, isRecursive, previousIndex },
+          method: method as "PUT",
+          path,
+          value,
+          isDirectory,
+          isRecursive,
+          previousIndex,
           previousValue: previousValue ?? "",
           expiration: ttl === null ? 0n : expirationOf(options.now, ttl),
           ...(previousExists === undefined ? {} : { previousExists }),

@@ -140,11 +140,15 @@ export class KeysApi {
     const { member, timers } = this.#options;
     const { jobs, store } = member;
     const isLong = answerListing(exchange, {
-      ...{ jobs, timers },
+      jobs,
+      timers,
       render: (write) =>
         store.keyspace.longListing(request.path, {
-          ...{ root: USER_ROOT, now: this.#now(), write },
-          ...{ isRecursive: request.isRecursive, isSorted: request.isSorted },
+          root: USER_ROOT,
+          now: this.#now(),
+          write,
+          isRecursive: request.isRecursive,
+          isSorted: request.isSorted,
         }),
       headers: () => this.#headers(),
     });
@@ -178,7 +182,9 @@ export class KeysApi {
     const isBrief = request.isBrief && isChange;
     const { member, timers } = this.#options;
     const isLong = answerListing(exchange, {
-      ...{ jobs: member.jobs, timers, status },
+      jobs: member.jobs,
+      timers,
+      status,
       render: (write) =>
         isBrief ? null : longEventJson(event, { root: USER_ROOT, now: this.#now(), write }),
       headers: () => this.#headers(),

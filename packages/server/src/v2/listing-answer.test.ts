@@ -71,7 +71,9 @@ function answer(
     };
   };
   const isLong = answerListing(exchange as Partial<HttpExchange> as HttpExchange, {
-    ...{ jobs: { run }, timers: time, render },
+    jobs: { run },
+    timers: time,
+    render,
     headers: () => [["X-Etcd-Index", "7"]],
   });
   return { exchange, job, isLong, time };

@@ -21,14 +21,17 @@ test("MembersApi answers a change that the cluster does not carry out in time", 
   const timers = new ManualTimers();
   const api = new MembersApi({
     member: {
-      ...{ clusterId: 1n, requestTimeoutMs: 7000, isReconfigurationStrict: false },
+      clusterId: 1n,
+      requestTimeoutMs: 7000,
+      isReconfigurationStrict: false,
       store: { members },
       proposeChange: () => () => givenUp++,
     },
     access: {
       checkRoot: (_exchange: HttpExchange, decided: (is: boolean) => void) => decided(true),
     },
-    ...{ bodies: {}, timers },
+    bodies: {},
+    timers,
   } as unknown as MembersApiOptions);
   const answers: string[] = [];
   api.handle(

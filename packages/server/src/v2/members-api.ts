@@ -203,7 +203,9 @@ function peerUrlsOf(body: unknown): readonly string[] {
 
 function memberJson({ id, name, peerUrls, clientUrls }: Member): string {
   return JSON.stringify({
-    ...{ id: memberIdText(id), name },
-    ...{ peerURLs: peerUrls, clientURLs: clientUrls },
+    id: memberIdText(id),
+    name,
+    peerURLs: peerUrls,
+    clientURLs: clientUrls,
   });
 }

@@ -19,7 +19,10 @@ test("a long event is rendered in turns, and written whole before the next one",
   // Each look at the clock ends a turn.
   const queue = new DeliveryQueue({ timers, nowMs: () => (nowMs += 1000) });
   const exchange = {
-    ...{ onGone: () => {}, onDrain: () => {}, begin: () => {}, end: () => log.push("end") },
+    onGone: () => {},
+    onDrain: () => {},
+    begin: () => {},
+    end: () => log.push("end"),
     write: (text: string) => {
       log.push(text);
       return true;
@@ -34,7 +37,11 @@ test("a long event is rendered in turns, and written whole before the next one",
   }
   const long = {} as KeyspaceEvent;
   const watch = new WatchAnswer(exchange, {
-    ...{ path: "/1/a", isRecursive: false, isStream: true, queue, ended: () => {} },
+    path: "/1/a",
+    isRecursive: false,
+    isStream: true,
+    queue,
+    ended: () => {},
     render: (event) => (event === long ? rendering() : ["short"]),
   });
   const keyspace = { watch: () => () => {} } as unknown as Keyspace;

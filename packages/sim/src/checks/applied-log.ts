@@ -37,8 +37,14 @@ export class AppliedLog {
 
   #watch(store: Store, sink: WatchSink, startRevision: number): void {
     store.watchHub.watch({
-      ...{ key: ALL_KEYS, rangeEnd: ALL_KEYS, startRevision, sink },
-      ...{ noPut: false, noDelete: false, prevKv: false, id: WATCH_ID },
+      key: ALL_KEYS,
+      rangeEnd: ALL_KEYS,
+      startRevision,
+      sink,
+      noPut: false,
+      noDelete: false,
+      prevKv: false,
+      id: WATCH_ID,
     });
   }
 

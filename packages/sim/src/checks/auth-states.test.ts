@@ -10,7 +10,10 @@ type Request = Parameters<typeof etcdserverpb.encodeInternalRaftRequest>[0];
 
 function openStore(): Store {
   return Store.open({
-    ...{ backend: new MemoryBackend(), crc32c, minLeaseTtlSeconds: 1, quotaBackendBytes: 0 },
+    backend: new MemoryBackend(),
+    crc32c,
+    minLeaseTtlSeconds: 1,
+    quotaBackendBytes: 0,
     passwordHasher: { hash: (password) => utf8ToBytes(password) },
   });
 }
@@ -18,7 +21,8 @@ function openStore(): Store {
 function apply(store: Store, request: Request, username = "root", authRevision?: number): void {
   const index = store.appliedIndex + 1;
   const header = {
-    ...{ ID: BigInt(index), username },
+    ID: BigInt(index),
+    username,
     authRevision: authRevision ?? store.auth.revision,
   };
   const data = etcdserverpb.encodeInternalRaftRequest({ header, ...request });

@@ -11,7 +11,11 @@ import { checkClientPermissions } from "./client-permissions.ts";
 function state(index: number, sinceMs: number, keys: readonly string[] | null): AuthState {
   const permissions = (keys ?? []).map((key) => ({ may: "both" as const, ...span(key) }));
   return {
-    ...{ index, sinceMs, revision: index, isEnabled: keys !== null, text: "" },
+    index,
+    sinceMs,
+    revision: index,
+    isEnabled: keys !== null,
+    text: "",
     users: new Map([["u", { roles: ["r"], permissions }]]),
   };
 }

@@ -11,7 +11,8 @@ type Request = Parameters<typeof etcdserverpb.encodeInternalRaftRequest>[0];
 
 function running(releases: readonly string[]) {
   const members = releases.map((serverVersion, i) => ({
-    ...{ id: BigInt(i + 1), name: `n${i + 1}` },
+    id: BigInt(i + 1),
+    name: `n${i + 1}`,
     life: { options: { settings: { serverVersion } } },
   })) as unknown as SimulatedMember[];
   const violations: string[] = [];
@@ -19,7 +20,10 @@ function running(releases: readonly string[]) {
     violations.push(text),
   );
   const store = Store.open({
-    ...{ backend: new MemoryBackend(), crc32c, minLeaseTtlSeconds: 1, quotaBackendBytes: 0 },
+    backend: new MemoryBackend(),
+    crc32c,
+    minLeaseTtlSeconds: 1,
+    quotaBackendBytes: 0,
   });
   versions.follow(members[0]!, store);
   const apply = (request: Request): void => {

@@ -55,7 +55,10 @@ export class SimulatedClient {
     this.#options = options;
     const { number, scheduler, random, recorder } = options;
     this.#watches = new ClientWatches({
-      ...{ number, scheduler, random, recorder },
+      number,
+      scheduler,
+      random,
+      recorder,
       pick: () => this.#pickMember(),
       connect: (member) => options.cluster.connect(member),
       credentials: options.watchCredentials,

@@ -159,7 +159,9 @@ export class SimulatedCluster {
   #add(host: Host, bootstrap: Bootstrap): SimulatedMember {
     const { random, clockOf } = this.#options;
     const member = new SimulatedMember({
-      ...{ name: host.name, host, bootstrap },
+      name: host.name,
+      host,
+      bootstrap,
       disk: new MemberDisk(new SeededRandom(random.below(2 ** 32))),
       clock: clockOf(),
     });
@@ -209,7 +211,11 @@ export class SimulatedCluster {
     });
     process.eventCostMs = member.eventCostMs;
     life.current = new MemberLife({
-      ...{ host: member.host, network, process, disk: member.disk, content: member.content },
+      host: member.host,
+      network,
+      process,
+      disk: member.disk,
+      content: member.content,
       settings: {
         ...settings,
         name: member.name,

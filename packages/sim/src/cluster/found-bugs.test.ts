@@ -302,7 +302,8 @@ test("a member whose store writes nothing takes no more entries at the limit, an
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(3, {
-      ...{ snapshotCount: 100_000, snapshotCatchUpEntries: 5000 },
+      snapshotCount: 100_000,
+      snapshotCatchUpEntries: 5000,
     });
     for (const member of cluster.members) cluster.start(member);
     await scheduler.run(10_000);
@@ -460,8 +461,10 @@ test("Last member refuses its own removal, and goes on", async () => {
 });
 
 const slowDiskSettings = {
-  ...{ heartbeatIntervalMs: 100, electionTimeoutMs: 1000 },
-  ...{ preVote: true, fastLeaseKeepAlive: false },
+  heartbeatIntervalMs: 100,
+  electionTimeoutMs: 1000,
+  preVote: true,
+  fastLeaseKeepAlive: false,
 };
 
 test("Members elect a leader although each sync takes longer than an election timeout", async () => {
@@ -615,7 +618,8 @@ for (const end of ["dies", "vanishes"] as const) {
     const undo = setWalDefaults(65_536);
     try {
       const { cluster, scheduler, network } = makeCluster(3, {
-        ...{ heartbeatIntervalMs: 100, electionTimeoutMs: 1000 },
+        heartbeatIntervalMs: 100,
+        electionTimeoutMs: 1000,
       });
       for (const member of cluster.members) cluster.start(member);
       await scheduler.run(10_000);

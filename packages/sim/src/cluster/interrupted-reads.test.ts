@@ -37,7 +37,9 @@ class Story {
     this.stage = makeCluster(3, {
       ...tinyReads,
       readSizes: { ...tinyReads.readSizes, sliceKeys: stepKeys, listRecords: 2 * stepKeys },
-      ...{ snapshotCount: 10, snapshotCatchUpEntries: 5, quotaBackendBytes: 0 },
+      snapshotCount: 10,
+      snapshotCatchUpEntries: 5,
+      quotaBackendBytes: 0,
     });
   }
 

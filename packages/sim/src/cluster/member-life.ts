@@ -116,7 +116,9 @@ export class MemberLife implements ServingLife {
     const metrics = createServerMetrics(new MetricsRegistry());
     let station: Station | null = null;
     const peerRequests = new SimulatedPeerRequests({
-      ...{ network, host, process },
+      network,
+      host,
+      process,
       clusterId: bootstrap.clusterId,
     });
     this.#requests = peerRequests;
@@ -130,7 +132,9 @@ export class MemberLife implements ServingLife {
     });
     const tokens = this.options.hasSignedTokens
       ? new SignedTokens({
-          ...{ algorithm: "HS256", signingKey: TOKEN_KEY, verifyingKey: TOKEN_KEY },
+          algorithm: "HS256",
+          signingKey: TOKEN_KEY,
+          verifyingKey: TOKEN_KEY,
           ttlSeconds: TOKEN_TTL_SECONDS,
           wallMs: () => process.wallMs(),
         })
@@ -160,7 +164,9 @@ export class MemberLife implements ServingLife {
           const beforeSend = (): void => disk.point(process, "before send");
           this.transport = new SimulatedTransport({ network, host, process, receiver, beforeSend });
           station = {
-            ...{ process, memberId, receiver },
+            process,
+            memberId,
+            receiver,
             heardOf: (id, url) => this.transport!.addRemote(id, [url]),
             services: () => peerServices(this.member!),
             startedMs: network.scheduler.nowMs,

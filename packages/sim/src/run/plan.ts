@@ -57,8 +57,14 @@ export interface PlanShares {
 /** Every range of two keys is a large read then, which takes many turns. */
 export const tinyReads: Pick<Plan["settings"], "readSizes" | "jobSliceMs"> = {
   readSizes: {
-    ...{ smallKeys: 1, smallBytes: 100, smallCountKeys: 1, sliceKeys: 1 },
-    ...{ firstListRecords: 1, listRecords: 2, indexAnswerKeys: 3, pieceBytes: 60 },
+    smallKeys: 1,
+    smallBytes: 100,
+    smallCountKeys: 1,
+    sliceKeys: 1,
+    firstListRecords: 1,
+    listRecords: 2,
+    indexAnswerKeys: 3,
+    pieceBytes: 60,
   },
   jobSliceMs: 0,
 };
@@ -66,8 +72,12 @@ export const tinyReads: Pick<Plan["settings"], "readSizes" | "jobSliceMs"> = {
 /** A few entries reach every bound of what is on its way, so that members are overloaded all the time. */
 const tinyFlow: Pick<Plan["settings"], "flowLimits"> = {
   flowLimits: {
-    ...{ unappliedEntries: 20, pendingBackendBytes: 5000, uncommittedBytes: 2000 },
-    ...{ applyingBytes: 300, inflightBytes: 600, messageBytes: 200 },
+    unappliedEntries: 20,
+    pendingBackendBytes: 5000,
+    uncommittedBytes: 2000,
+    applyingBytes: 300,
+    inflightBytes: 600,
+    messageBytes: 200,
   },
 };
 

@@ -123,7 +123,10 @@ class Run {
     const timers = random();
     const wire = random();
     this.#cluster = new SimulatedCluster({
-      ...{ scheduler, trace, network: this.#network, random: random() },
+      scheduler,
+      trace,
+      network: this.#network,
+      random: random(),
       settings: plan.settings,
       clientWire: {
         scheduler,
@@ -148,19 +151,26 @@ class Run {
       opened: (member) => this.#opened(member),
     });
     this.#administrator = new Administrator({
-      ...{ cluster: this.#cluster, scheduler, trace },
+      cluster: this.#cluster,
+      scheduler,
+      trace,
       random: random(),
     });
     this.#administrator.moveWatches = () => {
       for (const client of this.#clients) client.watches.move();
     };
     this.#replacements = new Replacements({
-      ...{ cluster: this.#cluster, scheduler, administrator: this.#administrator },
+      cluster: this.#cluster,
+      scheduler,
+      administrator: this.#administrator,
       random: new SeededRandom(plan.seed + 0xd15c),
     });
     this.#versions = new ClusterVersions(this.#cluster, (text) => this.#violate(text));
     this.#releases = new Releases({
-      ...{ cluster: this.#cluster, administrator: this.#administrator, scheduler, trace },
+      cluster: this.#cluster,
+      administrator: this.#administrator,
+      scheduler,
+      trace,
     });
     this.#auth = new AuthOperator({ administrator: this.#administrator, scheduler });
     const violation = (text: string): void => this.#violate(text);
@@ -168,8 +178,14 @@ class Run {
       plan.auth === null ? null : new AuthStates({ nowMs: () => scheduler.nowMs, violation });
     if (plan.auth !== null) this.#administrator.credentials = this.#auth.root;
     this.#faults = new Faults({
-      ...{ plan, scheduler, trace, cluster: this.#cluster, network: this.#network },
-      ...{ administrator: this.#administrator, releases: this.#releases, auth: this.#auth },
+      plan,
+      scheduler,
+      trace,
+      cluster: this.#cluster,
+      network: this.#network,
+      administrator: this.#administrator,
+      releases: this.#releases,
+      auth: this.#auth,
       replacements: this.#replacements,
     });
     for (let number = 0; number < plan.clientsCount; number++) {
@@ -180,7 +196,9 @@ class Run {
   #client(number: number, random: SeededRandom): SimulatedClient {
     const { profiles, meanThinkMs, leaseTtlSeconds } = this.#plan;
     return new SimulatedClient({
-      ...{ number, random, meanThinkMs },
+      number,
+      random,
+      meanThinkMs,
       cluster: this.#cluster,
       scheduler: this.#scheduler,
       trace: this.#trace,

@@ -15,7 +15,10 @@ export function makeCluster(
   const trace = new Trace(null);
   const network: Network = new Network({ scheduler, trace, random: new SeededRandom(1) });
   const cluster = new SimulatedCluster({
-    ...{ scheduler, trace, network, random: new SeededRandom(2) },
+    scheduler,
+    trace,
+    network,
+    random: new SeededRandom(2),
     settings: { ...makePlan(1).settings, ...changes },
     clientWire: { scheduler, delayMs: () => 1, streamWindowBytes: 65_536 },
     progressNotifyIntervalMs: 5000,

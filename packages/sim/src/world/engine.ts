@@ -68,7 +68,10 @@ export class StoredContent {
       build: async ({ path, amend, signal }) => {
         const backend = new MemoryBackend({ durability: "manual" });
         const built = await buildInMemory({
-          ...{ path, fileSystem, backend, signal },
+          path,
+          fileSystem,
+          backend,
+          signal,
           timers: process,
           ...(amend === undefined ? {} : { amend }),
         });

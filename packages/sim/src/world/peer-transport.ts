@@ -104,7 +104,13 @@ export class SimulatedTransport implements PeerTransport {
       return;
     }
     const transfer = new SnapshotTransfer({
-      ...{ network: this.#network, from: this.#host, to: target, station, message, body, end },
+      network: this.#network,
+      from: this.#host,
+      to: target,
+      station,
+      message,
+      body,
+      end,
       sender: this.#process,
     });
     transfer.start();

@@ -97,7 +97,8 @@ export class LmdbBackend implements Backend {
     let engine: LmdbEngine;
     try {
       engine = new LmdbEngine({
-        ...{ path, isSynced },
+        path,
+        isSynced,
         ...(mapBytes === undefined ? {} : { mapBytes }),
       });
     } catch (error) {

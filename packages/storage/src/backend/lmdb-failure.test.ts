@@ -393,7 +393,9 @@ test("defragment() ends the backend when the new file's name may not be durable"
   const fileSystem = new FailingFileSystem();
   const failures: Error[] = [];
   const backend = LmdbBackend.open({
-    ...{ directory, fileSystem, timers: frozenTimers },
+    directory,
+    fileSystem,
+    timers: frozenTimers,
     onFailure: (error) => failures.push(error),
   });
   const key = new Uint8Array([1]);

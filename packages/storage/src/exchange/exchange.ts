@@ -158,7 +158,9 @@ export async function buildStore(options: ImportOptions): Promise<BuiltStore> {
     const { amend } = options;
     const result = await fill(reader, {
       directory: building,
-      ...{ fileSystem, timers, signal },
+      fileSystem,
+      timers,
+      signal,
       ...(amend === undefined ? {} : { amend }),
     });
     return {
@@ -186,7 +188,9 @@ async function fill(
   const { directory, fileSystem, timers } = options;
   // A failure reaches the flush that waits for it.
   const backend = LmdbBackend.open({
-    ...{ directory, fileSystem, timers },
+    directory,
+    fileSystem,
+    timers,
     onFailure: () => {},
   });
   try {

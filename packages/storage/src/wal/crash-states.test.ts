@@ -300,7 +300,10 @@ test("a member finds all it promised in every state that a power loss can leave"
         const term = (found.hardState?.term ?? 0) + 1;
         // Far enough to pass every snapshot whose record a crash has left without its hard state.
         const entries = Array.from({ length: 20 }, (_, i) => ({
-          ...{ Type: 0, Term: term, Index: index + i, Data: null },
+          Type: 0,
+          Term: term,
+          Index: index + i,
+          Data: null,
         }));
         found.wal.append({ entries, hardState: { term, vote: 0n, commit: index + 19 } });
         found.wal.sync();

@@ -98,7 +98,8 @@ function copyTail(
     lockOrThrow(file);
     const end = writeRecords(old, file, contents);
     const roomBytes = addFirstRoom(file, {
-      ...{ offset: end.offset, segmentBytes },
+      offset: end.offset,
+      segmentBytes,
       maxFilledBytes: reservableBytes(fileSystem, dirname(path)),
     });
     file.sync();

@@ -685,7 +685,9 @@ test("a log takes at most half of the room ahead of its use, at a start and behi
   disk.fileSystem().open(`${directory}/${firstSegment}`, "write").truncate(1000);
   fill(disk, 4_001_000);
   const { wal: started } = Wal.open({
-    ...{ directory, fileSystem: disk.fileSystem(), snapshot: { index: 0, term: 0 } },
+    directory,
+    fileSystem: disk.fileSystem(),
+    snapshot: { index: 0, term: 0 },
     nowMs: () => 0,
   });
   assert.ok(disk.freeBytes >= 2_000_000, `${disk.freeBytes} bytes for the store`);

@@ -207,7 +207,8 @@ export class Wal {
       );
       const last = held.length - 1;
       const { file, ...end } = rewriteTail(held[last]!.file, {
-        ...{ fileSystem, contents },
+        fileSystem,
+        contents,
         segmentBytes: options.segmentBytes ?? WAL_SEGMENT_BYTES,
       });
       held[last] = { ...held[last]!, file };

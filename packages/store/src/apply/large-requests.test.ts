@@ -150,8 +150,13 @@ test("watchers get a revision that was written in steps, whole, whenever they ca
     const seenBy: number[] = [];
     events.set(name, seenBy);
     return store.watchHub.watch({
-      ...{ key: bytes(options.key ?? "k"), rangeEnd: bytes("l"), id: 1n },
-      ...{ startRevision: options.startRevision ?? 0, noPut: false, noDelete: false, prevKv: true },
+      key: bytes(options.key ?? "k"),
+      rangeEnd: bytes("l"),
+      id: 1n,
+      startRevision: options.startRevision ?? 0,
+      noPut: false,
+      noDelete: false,
+      prevKv: true,
       sink: {
         deliver: (_watcher, batch: WatchBatch) => {
           seenBy.push(batch.revision, batch.eventsCount);

@@ -57,8 +57,13 @@ test(`long texts come in pieces, whatever is where they are cut (SEED=${SEED})`,
 
 test("an event with long values is the same in pieces", () => {
   const view = (value: string) => ({
-    ...{ path: '/1/"value":""', value, isDirectory: false, expiration: 5n, nodes: null },
-    ...{ createdIndex: 1, modifiedIndex: 2 },
+    path: '/1/"value":""',
+    value,
+    isDirectory: false,
+    expiration: 5n,
+    nodes: null,
+    createdIndex: 1,
+    modifiedIndex: 2,
   });
   const options = { root: "/1", now: 0n };
   const long = '"value":""<'.repeat(40_000);

@@ -87,8 +87,12 @@ export function encodeKeyspaceTree({ nodes }: Pick<KeyspaceImage, "nodes">): str
     `"Value":${byteTextJson(node.value)},` +
     `"Children":${node.isDirectory ? `{${membersOf(node.path)}}` : "null"}}`;
   const users: StoredNode = {
-    ...{ path: "/1", isDirectory: true, value: "", expiration: null },
-    ...{ createdIndex: 0, modifiedIndex: 0 },
+    path: "/1",
+    isDirectory: true,
+    value: "",
+    expiration: null,
+    createdIndex: 0,
+    modifiedIndex: 0,
   };
   const others = membersOf("/");
   return `"1":${encode(users)}${others === "" ? "" : `,${others}`}`;

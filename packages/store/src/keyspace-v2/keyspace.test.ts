@@ -110,7 +110,9 @@ test("expire() removes the earliest first, a directory as one event", () => {
   set(keyspace, "/b", "3", NOW + 9n * SECOND);
   keyspace.watch(
     {
-      ...{ path: "/1", isRecursive: true, isStream: true },
+      path: "/1",
+      isRecursive: true,
+      isStream: true,
       end: () => {},
       deliver: ({ action, node }) => seen.push(`${action} ${node.path} ${node.modifiedIndex}`),
     },
@@ -147,7 +149,9 @@ test("watchers see their path, what is below, and the removal of what is above",
   const watch = (name: string, path: string, isRecursive: boolean): (() => void) =>
     keyspace.watch(
       {
-        ...{ path, isRecursive, isStream: true },
+        path,
+        isRecursive,
+        isStream: true,
         end: () => {},
         deliver: (event) => seen.push(`${name} ${event.action} ${event.node.path}`),
       },
@@ -177,7 +181,9 @@ test("watch() replays the last events and refuses older ones", () => {
   for (let i = 0; i < HISTORY_EVENTS + 5; i++) set(keyspace, `/${i % 2}`, String(i));
   const seen: (string | null)[] = [];
   const watch = {
-    ...{ path: "/1/0", isRecursive: false, isStream: false },
+    path: "/1/0",
+    isRecursive: false,
+    isStream: false,
     end: () => {},
     deliver: ({ node }: KeyspaceEvent) => seen.push(node.value),
   };
@@ -392,8 +398,11 @@ test("watchers get what their member missed before a snapshot", () => {
   follower.reload(new KeyspaceRecords(leader.backend, { isNew: true }));
   set(follower, "/a", "4");
   assert.deepEqual(seen, {
-    ...{ stream: ["2", "3", "4"], above: ["2", "3", "4"] },
-    ...{ next: ["2"], second: ["3"], other: [] },
+    stream: ["2", "3", "4"],
+    above: ["2", "3", "4"],
+    next: ["2"],
+    second: ["3"],
+    other: [],
   });
   assert.equal(follower.watchersCount, 3);
 });

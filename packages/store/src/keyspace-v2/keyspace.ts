@@ -295,8 +295,13 @@ export class Keyspace {
   noteInternalChange(action: "set" | "create" | "update" | "delete", path: ByteText): void {
     const index = this.#index + 1;
     const node: NodeView = {
-      ...{ path, isDirectory: false, expiration: null, nodes: null },
-      ...{ value: action === "delete" ? null : "", createdIndex: index, modifiedIndex: index },
+      path,
+      isDirectory: false,
+      expiration: null,
+      nodes: null,
+      value: action === "delete" ? null : "",
+      createdIndex: index,
+      modifiedIndex: index,
     };
     this.#publish({ action, node, previous: null, isRefresh: false });
   }
@@ -334,7 +339,10 @@ export class Keyspace {
       this.#detach(existing);
     }
     const node = new TreeNode({
-      ...{ path, parent, isDirectory: options.isDirectory, createdIndex: index },
+      path,
+      parent,
+      isDirectory: options.isDirectory,
+      createdIndex: index,
       value: options.isDirectory ? "" : options.value,
     });
     this.#keep(parent);
@@ -345,7 +353,10 @@ export class Keyspace {
     this.#records.putNode(node);
     const previous = existing === null ? null : viewOf(existing);
     return this.#publish({
-      ...{ action, node: viewOf(node), previous, isRefresh: options.isRefresh },
+      action,
+      node: viewOf(node),
+      previous,
+      isRefresh: options.isRefresh,
     });
   }
 
@@ -449,7 +460,9 @@ export class Keyspace {
       if (child === undefined) {
         child = new TreeNode({
           path: childPath(node.path, name),
-          ...{ parent: node, isDirectory: true, createdIndex: index },
+          parent: node,
+          isDirectory: true,
+          createdIndex: index,
         });
         this.#keep(node);
         node.children!.set(name, child);

@@ -190,7 +190,11 @@ export class Compactor {
     // It matters for the hash of what an earlier compaction has left.
     const isSearched = options.isHashed && previousRevision > 0;
     return {
-      ...{ revision, previousRevision, hasLiveKeys: true, nextMain: 0, nextSub: 0 },
+      revision,
+      previousRevision,
+      hasLiveKeys: true,
+      nextMain: 0,
+      nextSub: 0,
       hash: options.isHashed ? new KvHash(this.#crc32c, previousRevision) : null,
       search: isSearched ? hasLiveKeyAt(this.#mvcc.index, revision, LIVE_KEY_SLICE_KEYS) : null,
     };

@@ -187,7 +187,9 @@ test("a key with very many revisions is written in slices, with changes in betwe
     assert.deepEqual(contents(h), expected, `seed ${SEED}, compacted at ${compacted}`);
     finish(h.store.writeIndexCheckpoint());
     const { historyCount } = loadIndexCheckpoint(h.backend, {
-      ...{ crc32c, hashSeed: 0, compactRevision: h.store.compactRevision },
+      crc32c,
+      hashSeed: 0,
+      compactRevision: h.store.compactRevision,
     })!.index;
     for (const key of pages(h.backend)) h.backend.delete("kvorum", key);
     h.reopen();

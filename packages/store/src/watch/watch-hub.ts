@@ -569,7 +569,9 @@ export class WatchHub implements RevisionSink {
       pass.join(watcher);
     }
     const running: RunningPass = {
-      ...{ pass, participants, fromRevision },
+      pass,
+      participants,
+      fromRevision,
       servedCount: 0,
       isRead: false,
       steps: this.#serve(() => running),

@@ -290,8 +290,11 @@ test("log files have the mode that is asked for, whatever the mask, and come bac
     assert.equal(modeOf("etcd.log"), 0o644);
     rmSync(file);
     const rotation = {
-      ...{ maxSizeMegabytes: 1, maxAgeDays: 0, maxBackups: 0 },
-      ...{ localTime: false, compress: true },
+      maxSizeMegabytes: 1,
+      maxAgeDays: 0,
+      maxBackups: 0,
+      localTime: false,
+      compress: true,
     };
     const sink = new RotatingFile(file, rotation, fixedClock, 0o644);
     const megabyte = `${"z".repeat(1024 * 1024 - 1)}\n`;

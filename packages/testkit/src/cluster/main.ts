@@ -39,7 +39,10 @@ async function main(): Promise<void> {
   if (values.pauses !== undefined) {
     const longestMs = 1000 * Number(values["longest-seconds"]);
     const paused = await runPauses({
-      ...{ programs, seed, longestMs, log },
+      programs,
+      seed,
+      longestMs,
+      log,
       pauses: Number(values.pauses),
     });
     clearTimeout(timer);

@@ -31,7 +31,8 @@ test("two members of three serve whatever the name server does", { skip }, async
   const places = new Map(NAMES.map((name, i) => [`${name}.test`, [network.address(i)]]));
   places.delete("m3.test");
   const server = await NameServer.listen((name) => places.get(name) ?? null, {
-    ...{ host: network.harnessAddress, port: 53 },
+    host: network.harnessAddress,
+    port: 53,
   });
   const resolverFile = join(directory.path, "resolv.conf");
   writeFileSync(resolverFile, `nameserver ${network.harnessAddress}\n`);
@@ -51,7 +52,11 @@ test("two members of three serve whatever the name server does", { skip }, async
   const members = NAMES.slice(0, 2).map(
     (name, i) =>
       new ClusterMember({
-        ...{ name, command: command!, place: placeOf(name, i), flags: [], parentDirectory: null },
+        name,
+        command: command!,
+        place: placeOf(name, i),
+        flags: [],
+        parentDirectory: null,
         bootstrap: { initialCluster, state: "new" },
       }),
   );

@@ -239,7 +239,9 @@ export class Attacker {
       const type = rest[3]!;
       const flags = rest[4]!;
       this.frames.push({
-        ...{ type, flags, payload },
+        type,
+        flags,
+        payload,
         streamId: rest.readUInt32BE(5),
         fields:
           type === FrameType.HEADERS && (flags & Flag.END_HEADERS) !== 0

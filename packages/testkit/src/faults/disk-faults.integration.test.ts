@@ -73,7 +73,9 @@ test("a failed write or sync ends the member and loses nothing acknowledged", {
     await t.test(name, async (t) => {
       if (member.pid === null) await member.start();
       const load = await RecordedLoad.start({
-        ...{ port: member.clientPort, ledger, random },
+        port: member.clientPort,
+        ledger,
+        random,
         writers: fault.writers,
       });
       await load.acknowledged(60);
@@ -170,7 +172,9 @@ test("a fault at a restart ends it with a reason, and costs nothing", { skip }, 
   });
   for (const plan of restartFaults) {
     const load = await RecordedLoad.start({
-      ...{ port: member.clientPort, ledger, random },
+      port: member.clientPort,
+      ledger,
+      random,
       writers: 4,
     });
     await load.acknowledged(80);
@@ -223,7 +227,8 @@ async function strike(
   assert.ok(injected !== undefined, "no fault was injected");
   assert.match(injected.text, new RegExp(`= -1 ${error}`));
   return {
-    ...{ exit, endedMs },
+    exit,
+    endedMs,
     fault: {
       enteredMs: injected.atMs,
       returnedMs: injected.atMs + delayMs,

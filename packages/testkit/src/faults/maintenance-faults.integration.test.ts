@@ -56,8 +56,12 @@ async function putLarge(client: RawClient, { ledger }: Books): Promise<boolean> 
   value.set(latin1ToBytes(`${id}:0 `));
   const request = etcdserverpb.encodePutRequest({ key: latin1ToBytes("large"), value });
   const operation: Operation = {
-    ...{ id, method: "KV/Put", request },
-    ...{ sentAfterRevision: ledger.floorRevision, outcome: "unknown", revision: 0 },
+    id,
+    method: "KV/Put",
+    request,
+    sentAfterRevision: ledger.floorRevision,
+    outcome: "unknown",
+    revision: 0,
   };
   ledger.sent(operation);
   const reply = await client.call(etcdMethod("KV/Put").path, request, { timeoutMs: HANG_LIMIT_MS });
@@ -122,7 +126,9 @@ test("a snapshot that cannot be saved ends the member and costs nothing", { skip
     const ended = endOf(member);
     await using tracer = await SystemCallFaults.attach(member.pid!, plan);
     const load = await RecordedLoad.start({
-      ...{ port: member.clientPort, ledger: book.ledger, random: book.random },
+      port: member.clientPort,
+      ledger: book.ledger,
+      random: book.random,
       writers: 4,
     });
     assert.deepEqual((await ended).exit, { code: 1, signal: null });
@@ -148,7 +154,9 @@ test("a defragmentation that finds no room is refused, and all goes on", { skip 
     const book = books();
     await using member = await MemberProcess.start({ command: command! });
     const load = await RecordedLoad.start({
-      ...{ port: member.clientPort, ledger: book.ledger, random: book.random },
+      port: member.clientPort,
+      ledger: book.ledger,
+      random: book.random,
       writers: 2,
     });
     await load.acknowledged(60);
@@ -180,14 +188,17 @@ test("a defragmentation whose new file may not have its name ends the member", {
   const book = books();
   await using member = await MemberProcess.start({ command: command! });
   const load = await RecordedLoad.start({
-    ...{ port: member.clientPort, ledger: book.ledger, random: book.random },
+    port: member.clientPort,
+    ledger: book.ledger,
+    random: book.random,
     writers: 2,
   });
   await load.acknowledged(60);
   using client = await RawClient.connect({ port: member.clientPort });
   const ended = endOf(member);
   await using tracer = await SystemCallFaults.attach(member.pid!, {
-    ...{ calls: "fsync", effect: "error=EIO:when=1" },
+    calls: "fsync",
+    effect: "error=EIO:when=1",
     paths: [join(member.dataDirectory, "member/snap")],
   });
   const [status] = await defragment(client);

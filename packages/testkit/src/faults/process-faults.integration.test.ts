@@ -25,7 +25,8 @@ test("a member that can accept nobody for a while serves those it has, then acce
   await honest.verify();
   {
     await using tracer = await SystemCallFaults.attach(member.pid!, {
-      ...{ calls: "accept4", effect: "error=EMFILE:when=1..30" },
+      calls: "accept4",
+      effect: "error=EMFILE:when=1..30",
     });
     const connections: Attacker[] = [];
     while (tracer.faults().length < 30 && connections.length < 200) {

@@ -68,7 +68,10 @@ test("a stop by a signal under load loses nothing and ends by that signal", { sk
     await t.test(name, async () => {
       if (member.pid === null) await member.start();
       const load = await RecordedLoad.start({
-        ...{ port: member.clientPort, ledger, random, watches },
+        port: member.clientPort,
+        ledger,
+        random,
+        watches,
         writers: 8,
       });
       await load.acknowledged(100);
@@ -104,7 +107,10 @@ test("a stop waits for writes whose sync is slow", {
     paths: [join(member.dataDirectory, "member/wal/0000000000000000-0000000000000000.wal")],
   });
   const load = await RecordedLoad.start({
-    ...{ port: member.clientPort, ledger, random, watches: false },
+    port: member.clientPort,
+    ledger,
+    random,
+    watches: false,
     writers: 4,
   });
   await load.acknowledged(10);

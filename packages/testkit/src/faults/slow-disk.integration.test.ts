@@ -43,7 +43,9 @@ for (const delayMs of [100, 500]) {
       await using tracer = await slowSyncs(member, { file: LOG, delayMs });
       // The first slow sync is met unprepared: it still blocks the member's own thread.
       const first = await RecordedLoad.start({
-        ...{ port: member.clientPort, ledger, random },
+        port: member.clientPort,
+        ledger,
+        random,
         writers: 1,
       });
       await first.acknowledged(1);
@@ -54,7 +56,9 @@ for (const delayMs of [100, 500]) {
       await client.invoke("Lease/LeaseGrant", { ID: 77n, TTL: LEASE_TTL_SECONDS });
       const sinceMs = Date.now();
       const load = await RecordedLoad.start({
-        ...{ port: member.clientPort, ledger, random },
+        port: member.clientPort,
+        ledger,
+        random,
         writers: 8,
       });
       const probes = probe(member.clientPort);
@@ -105,7 +109,9 @@ test("store syncs of 500 ms delay no write, because the log decides", { skip }, 
   {
     await using tracer = await slowSyncs(member, { file: STORE, delayMs: 500 });
     const load = await RecordedLoad.start({
-      ...{ port: member.clientPort, ledger, random },
+      port: member.clientPort,
+      ledger,
+      random,
       writers: 4,
     });
     const probes = probe(member.clientPort);

@@ -117,7 +117,12 @@ class Replay {
     this.#places = places;
     this.#state = state;
     this.#unacknowledged = new UnacknowledgedRevisions({
-      ...{ history, places, known, observations, state, violations },
+      history,
+      places,
+      known,
+      observations,
+      state,
+      violations,
       timing: options,
     });
   }

@@ -95,7 +95,11 @@ export class UnacknowledgedRevisions {
     }
     const unknown = this.#unknown;
     this.#unexplained = new UnexplainedEffects({
-      ...{ operations, unknown, observations, state, violations },
+      operations,
+      unknown,
+      observations,
+      state,
+      violations,
     });
     this.#isInCallOrder = operations.every(
       ({ calledAt }, i, all) => i === 0 || all[i - 1]!.calledAt < calledAt,

@@ -44,7 +44,8 @@ export async function enableAuth(client: Client): Promise<void> {
   await client.unary(auth.roleAdd, { name: "app" });
   const perm = {
     permType: authpb.PermissionType.READWRITE,
-    ...{ key: text("app/"), rangeEnd: text("app0") },
+    key: text("app/"),
+    rangeEnd: text("app0"),
   };
   await client.unary(auth.roleGrantPermission, { name: "app", perm });
   await client.unary(auth.userAdd, { name: "alice", password: "secret" });

@@ -14,7 +14,11 @@ export async function storedContent(client: Client): Promise<string[]> {
   const { kvs } = await client.unary(kv.range, ALL_KEYS);
   for (const { key, value, createRevision, modRevision, version, lease: leaseId } of kvs) {
     lines.push({
-      ...{ key: base64(key), value: base64(value), createRevision, modRevision, version },
+      key: base64(key),
+      value: base64(value),
+      createRevision,
+      modRevision,
+      version,
       ...(leaseId === 0n ? {} : { lease: leaseId.toString(16) }),
     });
   }
@@ -32,7 +36,9 @@ export async function storedContent(client: Client): Promise<string[]> {
   for (const role of roles) {
     const { perm } = await client.unary(auth.roleGet, { role });
     const permissions = perm.map(({ permType, key, rangeEnd }) => ({
-      ...{ type: permType, key: base64(key), rangeEnd: base64(rangeEnd) },
+      type: permType,
+      key: base64(key),
+      rangeEnd: base64(rangeEnd),
     }));
     lines.push({ role, permissions });
   }

@@ -185,7 +185,9 @@ test("bad bytes inside of TLS, and connections cut anywhere, do no harm", { skip
     attempts.push(
       new Promise((resolve) => {
         const socket = connect({
-          ...{ host: "127.0.0.1", port: open.securePort, rejectUnauthorized: false },
+          host: "127.0.0.1",
+          port: open.securePort,
+          rejectUnauthorized: false,
           ALPNProtocols,
         });
         socket.on("error", () => {});
@@ -320,7 +322,8 @@ test("a certificate that was replaced on disk is used by the next handshake", {
   const shown = (): Promise<string> =>
     new Promise((resolve, reject) => {
       const socket = connect({
-        ...{ host: "127.0.0.1", port: open.securePort },
+        host: "127.0.0.1",
+        port: open.securePort,
         ca: readFileSync(authority.cert),
       });
       socket.on("error", reject);

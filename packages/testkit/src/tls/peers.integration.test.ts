@@ -165,7 +165,9 @@ for (const [index, kind] of [
 function ask(member: ClusterMember, pair: CertificateFiles | null): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({
-      ...{ host: "127.0.0.1", port: member.place.peerPort, ca: readFileSync(authority.cert) },
+      host: "127.0.0.1",
+      port: member.place.peerPort,
+      ca: readFileSync(authority.cert),
       ...(pair === null ? {} : { cert: readFileSync(pair.cert), key: readFileSync(pair.key) }),
     });
     let text = "";

@@ -15,6 +15,7 @@ test(`${REQUESTS} random requests of the v2 API get the answers of Go etcd, seed
 }, async () => {
   await compareV2({
     servers: [reference!, kvorumServer()!],
-    ...{ seed: SEED, requestsCount: REQUESTS },
+    seed: SEED,
+    requestsCount: REQUESTS,
   });
 });

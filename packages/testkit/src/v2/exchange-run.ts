@@ -57,7 +57,8 @@ function requestOf([, user, method, path, type, body]: RegExpExecArray): V2Reque
   const isJson = body?.startsWith("{") === true;
   const contentType = type ?? (isJson ? "application/json" : undefined);
   return {
-    ...{ method: method!, path: path! },
+    method: method!,
+    path: path!,
     ...(user === undefined ? {} : { user }),
     ...(body === undefined ? {} : { body }),
     ...(contentType === undefined ? {} : { contentType }),

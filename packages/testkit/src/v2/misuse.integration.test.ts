@@ -53,7 +53,9 @@ test(`${WATCHERS} idle watchers all get the event that they wait for`, options, 
     const begun: Promise<unknown>[] = [];
     for (let k = i; k < Math.min(i + BATCH, WATCHERS); k++) {
       const sent = httpRequest({
-        ...{ host: "127.0.0.1", port: clientPort, agent: false },
+        host: "127.0.0.1",
+        port: clientPort,
+        agent: false,
         path: "/v2/keys/bell?wait=true",
       });
       sent.end();

@@ -84,7 +84,8 @@ export class PatroniNode {
     // PostgreSQL's way to end at once; SIGKILL would leave its shared memory behind.
     signal(Number(readFileSync(pidFile, "utf8").split("\n")[0]), "SIGQUIT");
     await until(async () => !existsSync(pidFile), {
-      ...{ limitMs: HANG_LIMIT_MS, what: `${this.name}'s PostgreSQL ends` },
+      limitMs: HANG_LIMIT_MS,
+      what: `${this.name}'s PostgreSQL ends`,
     });
   }
 
@@ -121,7 +122,9 @@ export class PatroniNode {
     const restAddress = `127.0.0.1:${restPort}`;
     const postgresAddress = `127.0.0.1:${postgresPort}`;
     return {
-      ...{ scope: CLUSTER, name, etcd: { host: etcd } },
+      scope: CLUSTER,
+      name,
+      etcd: { host: etcd },
       restapi: { listen: restAddress, connect_address: restAddress },
       bootstrap: {
         // The shortest that Patroni takes.
@@ -129,8 +132,10 @@ export class PatroniNode {
         initdb: [{ encoding: "UTF8" }, { locale: "C" }, "no-sync"],
       },
       postgresql: {
-        ...{ listen: postgresAddress, connect_address: postgresAddress },
-        ...{ bin_dir: postgresPrograms(), data_dir: join(this.#directory, "data") },
+        listen: postgresAddress,
+        connect_address: postgresAddress,
+        bin_dir: postgresPrograms(),
+        data_dir: join(this.#directory, "data"),
         pgpass: join(this.#directory, "pgpass"),
         authentication: {
           superuser: { username: "postgres" },

@@ -19,7 +19,8 @@ const missing =
   (postgresPrograms() === null && "neither on PATH nor in /usr/lib/postgresql: PostgreSQL");
 
 test("Patroni runs PostgreSQL on two machines and changes the leader", {
-  ...{ skip: typeof server === "string" ? server : missing, timeout: 3 * HANG_LIMIT_MS },
+  skip: typeof server === "string" ? server : missing,
+  timeout: 3 * HANG_LIMIT_MS,
 }, async () => {
   assert.ok(typeof server !== "string");
   await using member = await MemberProcess.start({ command: server, flags: ["--enable-v2"] });
@@ -68,13 +69,15 @@ async function changeLeaders(ann: PatroniNode, ben: PatroniNode): Promise<void> 
 /** Waits until the node leads and has carried out the statement. */
 async function leads(node: PatroniNode, statement: string): Promise<void> {
   await until(async () => (await node.is("primary")) && (await node.sql(statement)) !== null, {
-    ...{ limitMs: HANG_LIMIT_MS, what: `${node.name} leads` },
+    limitMs: HANG_LIMIT_MS,
+    what: `${node.name} leads`,
   });
 }
 
 /** Waits until the node follows and has these rows. */
 async function holds(node: PatroniNode, people: string): Promise<void> {
   await until(async () => (await node.is("replica")) && (await node.sql(PEOPLE)) === people, {
-    ...{ limitMs: HANG_LIMIT_MS, what: `${people} on ${node.name}` },
+    limitMs: HANG_LIMIT_MS,
+    what: `${people} on ${node.name}`,
   });
 }

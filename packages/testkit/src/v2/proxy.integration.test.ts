@@ -68,12 +68,14 @@ Allow: GET
 for (const command of [kvorumServer(), referenceServer()]) {
   const name = command?.label ?? "etcd";
   const options = {
-    ...{ skip: command === null ? `not there: ${name}` : false, timeout: 2 * HANG_LIMIT_MS },
+    skip: command === null ? `not there: ${name}` : false,
+    timeout: 2 * HANG_LIMIT_MS,
   };
   for (const [mode, exchanges] of Object.entries(exchangesByMode)) {
     test(`${name} --proxy ${mode} forwards what it may`, options, async () => {
       await using member = await MemberProcess.start({
-        ...{ command: command!, flags: ["--enable-v2"] },
+        command: command!,
+        flags: ["--enable-v2"],
       });
       const value = new URLSearchParams({ value: "1" });
       await fetch(`${member.clientUrl}/v2/keys/k`, { method: "PUT", body: value });

@@ -23,7 +23,8 @@ after(async () => {
 function start(script: string, ...words: readonly string[]): ChildProcess {
   const path = join(repositoryRoot, "docs/examples/v2", script);
   const child = spawn("sh", [path, fixture.member.clientUrl, ...words], {
-    ...{ detached: true, stdio: ["ignore", "pipe", "inherit"] },
+    detached: true,
+    stdio: ["ignore", "pipe", "inherit"],
   });
   children.add(child);
   return child;
@@ -61,7 +62,9 @@ test("of many who create a key at once, exactly one wins", options, async () => 
   const replies = await Promise.all(
     Array.from({ length: 30 }, (_, i) =>
       send(clientUrl, {
-        ...{ method: "PUT", path: "/v2/keys/race?prevExist=false", body: `value=${i}` },
+        method: "PUT",
+        path: "/v2/keys/race?prevExist=false",
+        body: `value=${i}`,
       }),
     ),
   );

@@ -180,7 +180,8 @@ export class SimulatedLink implements LeasingCluster, KvService {
       const wanted = events.filter(({ name }) => name >= start! && name < end!);
       if (wanted.length === 0) return;
       queue.push({
-        ...{ ...pb.createWatchResponse(), header: header() },
+        ...pb.createWatchResponse(),
+        header: header(),
         events: wanted.map(({ type, kv }) => ({ type, kv: { ...kv }, prevKv: null })),
       });
       wake();
