@@ -6,7 +6,7 @@ import type { CancelReason, StreamCall, UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
 import { type ClientOptions, WebSocket } from "ws";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
-import { type Answer, Harness, headerOf } from "./gateway-harness.ts";
+import { type Answer, Harness, headerOf } from "../testing/gateway-harness.ts";
 import { gatewayMethods } from "./gateway-routes.ts";
 import { protoToJson } from "./proto-to-json.ts";
 

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { UnaryCall } from "@kvorum/http2";
-import { Harness } from "./gateway-harness.ts";
+import { Harness } from "../testing/gateway-harness.ts";
 
 test("a client that says no more gets the answer to a write, and leaves the queue of a lock", async () => {
   const harness = await Harness.start();

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ManualTimers } from "./gateway-harness.ts";
+import { ManualTimers } from "../testing/gateway-harness.ts";
 import { TextOutput } from "./text-output.ts";
 
 /** An exchange that notes what is written, and the turns of the event loop between. */

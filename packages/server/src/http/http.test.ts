@@ -3,7 +3,7 @@ import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { after, before, beforeEach, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { type Answer, FakeProbe, Harness, headerOf } from "../gateway/gateway-harness.ts";
+import { type Answer, FakeProbe, Harness, headerOf } from "../testing/gateway-harness.ts";
 import { type AccessRules, accessRefusal } from "./access-layer.ts";
 import { NodeExchange } from "./node-exchange.ts";
 import { cleanPath, parseTarget, pathBytesOf } from "./request-path.ts";

@@ -5,7 +5,7 @@ import net from "node:net";
 import { after, before, test } from "node:test";
 import { Http2Server, type HttpCall, type StreamCall } from "@kvorum/http2";
 import { etcdserverpb } from "@kvorum/proto";
-import { Harness } from "../gateway/gateway-harness.ts";
+import { Harness } from "../testing/gateway-harness.ts";
 import { Http2Exchange } from "./http2-exchange.ts";
 
 let harness: Harness;

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { MemoryBackend } from "@kvorum/storage";
 import { Members } from "@kvorum/store";
-import { ManualTimers } from "../gateway/gateway-harness.ts";
 import type { HttpExchange } from "../http/exchange.ts";
+import { ManualTimers } from "../testing/gateway-harness.ts";
 import { MembersApi, type MembersApiOptions } from "./members-api.ts";
 
 test("MembersApi answers a change that the cluster does not carry out in time", () => {

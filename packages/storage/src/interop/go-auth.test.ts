@@ -15,8 +15,8 @@ import { MemoryBackend } from "../backend/memory-backend.ts";
 import { BboltReader } from "../bbolt/reader.ts";
 import { fastCrc32c } from "../checksum.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
+import { cleanUpGoMembers, freshDirectory, GoMember, skipWithoutGo } from "../testing/go-member.ts";
 import { Wal } from "../wal/wal.ts";
-import { cleanUpGoMembers, freshDirectory, GoMember, skipWithoutGo } from "./go-member.ts";
 
 after(cleanUpGoMembers);
 

@@ -16,9 +16,9 @@ import { validateBbolt } from "../bbolt/validator.ts";
 import { exportBbolt, exportedBuckets, importBbolt } from "../exchange/exchange.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { SnapshotFiles } from "../snapshot/snapshot-files.ts";
+import { cleanUpGoMembers, freshDirectory, GoMember, skipWithoutGo } from "../testing/go-member.ts";
 import { readWalSnapshots } from "../wal/locked-log.ts";
 import { Wal } from "../wal/wal.ts";
-import { cleanUpGoMembers, freshDirectory, GoMember, skipWithoutGo } from "./go-member.ts";
 
 after(cleanUpGoMembers);
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
-import { type ModelChange, ModelHistory, ModelSink } from "./model-history.ts";
+import { type ModelChange, ModelHistory, ModelSink } from "../testing/model-history.ts";
 import { WatchHub, type WatchOptions } from "./watch-hub.ts";
 import { CATCH_UP_WATCHERS, HELD_BYTES, REFUSED_BYTES } from "./watch-limits.ts";
 import { watchRefusal } from "./watch-request.ts";

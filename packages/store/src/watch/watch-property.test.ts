@@ -15,7 +15,7 @@ import {
   type ModelEvent,
   ModelHistory,
   ModelSink,
-} from "./model-history.ts";
+} from "../testing/model-history.ts";
 import { WatchHub } from "./watch-hub.ts";
 import type { Watcher } from "./watcher.ts";
 

@@ -9,8 +9,8 @@ import { EMPTY_BYTES, latin1ToBytes, SeededRandom } from "@kvorum/base";
 import { type etcdserverpb, type Init, mvccpb, raftpb } from "@kvorum/proto";
 import type { BucketName } from "../backend-port.ts";
 import { MemoryBackend } from "../testing/memory-backend.ts";
+import { eventText, ModelSink } from "../testing/model-history.ts";
 import { StoreHarness } from "../testing/store-harness.ts";
-import { eventText, ModelSink } from "./model-history.ts";
 import type { WatchOptions } from "./watch-hub.ts";
 import type { Watcher } from "./watcher.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
-import { ModelSink } from "./model-history.ts";
+import { ModelSink } from "../testing/model-history.ts";
 import { WatchTable } from "./watch-table.ts";
 import { Watcher, WatcherState } from "./watcher.ts";
 import { WatcherHeap, WatcherQueue } from "./watcher-queue.ts";
