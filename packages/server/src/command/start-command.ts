@@ -23,7 +23,8 @@ import {
   type WarningSink,
 } from "../config/check-settings.ts";
 import { parseArguments } from "../config/command-line.ts";
-import { ConfigFileError, type ReadFile, readConfigFile } from "../config/config-file.ts";
+import { type ReadFile, readConfigFile } from "../config/config-file.ts";
+import { ConfigFileError } from "../config/config-file-error.ts";
 import { adjustAdvertised } from "../config/default-host.ts";
 import type { Notice, SettingsDraft } from "../config/draft.ts";
 import { applyEnvironment, type Environment } from "../config/environment.ts";

@@ -2,8 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ValueError } from "@kvorum/base";
 import fc from "fast-check";
-import { ConfigFileError, parseConfigFile, readConfigFile } from "./config-file.ts";
+import { parseArguments } from "./command-line.ts";
+import { parseConfigFile, readConfigFile } from "./config-file.ts";
+import { ConfigFileError } from "./config-file-error.ts";
 import { SettingsDraft } from "./draft.ts";
+import { olderFlags } from "./older-flags.ts";
 import { toServerConfig } from "./server-config.ts";
 
 function refusal(text: string): string {
@@ -16,7 +19,7 @@ function refusal(text: string): string {
   return "accepted";
 }
 
-test("parseConfigFile() reads every kind of value in the file's own form", () => {
+test("parseConfigFile() reads every kind of value in the types of etcd's file", () => {
   const { settings } = parseConfigFile(`
 name: infra0
 Heartbeat-Interval: 50
@@ -51,7 +54,7 @@ discovery-config:
 `);
   assert.equal(settings.name, "infra0");
   assert.equal(settings["heartbeat-interval"], 50);
-  assert.equal(settings["raft-read-timeout"], 5000, "has no effect in the file");
+  assert.equal(settings["raft-read-timeout"], 7000);
   assert.equal(settings["warning-apply-duration"], 5000);
   assert.equal(settings["pre-vote"], false);
   assert.equal(settings["quota-backend-bytes"], -1);
@@ -93,7 +96,7 @@ test("parseConfigFile() accepts JSON and an empty file", () => {
   assert.equal(parseConfigFile("# nothing\n").settings.name, "default");
 });
 
-test("parseConfigFile() takes whole numbers in any form, and times as texts", () => {
+test("parseConfigFile() accepts integers in any notation, and dates and times as strings", () => {
   const { settings } = parseConfigFile(`
 quota-backend-bytes: 8.589934592e+09
 heartbeat-interval: 5e1
@@ -111,7 +114,7 @@ initial-cluster-token: 12:30
   }
 });
 
-test("parseConfigFile() takes an empty text for a setting that is not given", () => {
+test("parseConfigFile() treats an empty string as unset", () => {
   const { settings } = parseConfigFile("proxy: ''\ndiscovery-fallback: ''\nlisten-peer-urls: ''\n");
   assert.deepEqual(
     [settings.proxy, settings["discovery-fallback"], settings["listen-peer-urls"][0]!.text],
@@ -119,7 +122,7 @@ test("parseConfigFile() takes an empty text for a setting that is not given", ()
   );
 });
 
-test("parseConfigFile() refuses wrong types in the words of etcd's reader", () => {
+test("parseConfigFile() rejects wrong types with etcd's messages", () => {
   const prefix = "error unmarshaling JSON: while decoding JSON: json: cannot unmarshal ";
   const cases: readonly (readonly [string, string])[] = [
     [
@@ -127,18 +130,22 @@ test("parseConfigFile() refuses wrong types in the words of etcd's reader", () =
       `${prefix}string into Go struct field configYAML.Config.heartbeat-interval of type uint`,
     ],
     [
-      "warning-apply-duration: 5s",
-      `${prefix}string into Go struct field configYAML.Config.warning-apply-duration of type time.Duration`,
+      "warning-apply-duration: 5 seconds",
+      'invalid value "5 seconds" for warning-apply-duration: expected a duration such as "5s", or an unquoted number of nanoseconds',
+    ],
+    [
+      "warning-apply-duration: 1.5",
+      `${prefix}number 1.5 into Go struct field configYAML.Config.warning-apply-duration of type time.Duration`,
     ],
     [
       "heartbeat-interval: -1",
       `${prefix}number -1 into Go struct field configYAML.Config.heartbeat-interval of type uint`,
     ],
-    ["name: 5", `${prefix}number into Go struct field configYAML.Config.name of type string`],
-    ["pre-vote: 1", `${prefix}number into Go struct field configYAML.Config.pre-vote of type bool`],
+    ["name: [5]", `${prefix}array into Go struct field configYAML.Config.name of type string`],
+    ["pre-vote: 2", `${prefix}number into Go struct field configYAML.Config.pre-vote of type bool`],
     [
-      "log-outputs: stdout",
-      `${prefix}string into Go struct field configYAML.Config.log-outputs of type []string`,
+      "log-outputs: {a: b}",
+      `${prefix}object into Go struct field configYAML.Config.log-outputs of type []string`,
     ],
     [
       "listen-peer-urls: foo",
@@ -154,7 +161,7 @@ test("parseConfigFile() refuses wrong types in the words of etcd's reader", () =
   for (const [text, message] of cases) assert.equal(refusal(text), message, text);
 });
 
-test("parseConfigFile() is not blown up by aliases, depth or odd keys", () => {
+test("parseConfigFile() survives alias bombs, deep nesting and odd keys", () => {
   const bomb = [
     "a: &a [x,x,x,x,x,x,x,x,x,x]",
     ...Array.from({ length: 12 }, (_unused, i) => {
@@ -169,7 +176,7 @@ test("parseConfigFile() is not blown up by aliases, depth or odd keys", () => {
   assert.equal(refusal("__proto__: {a: 1}\nconstructor: 2\n? [1, 2]\n: 3"), "accepted");
 });
 
-test("readConfigFile() names a file that is missing and refuses one that is huge", () => {
+test("readConfigFile() names a file that is missing and rejects one that is too large", () => {
   assert.throws(
     () =>
       readConfigFile("nosuch.yml", () => {
@@ -208,23 +215,25 @@ test("parseConfigFile() never throws anything but its own errors", () => {
   );
 });
 
-test("keys without effect are named, with the key that was meant where there is one", () => {
+test("ignored keys are logged with the key that was probably meant", () => {
   const { notices } = parseConfigFile(
-    "nmae: a\ncert-file: x\nraft-read-timeout: 1\nx-for-others: 1\npeer-transport-security:\n  cert-fiel: a\n",
+    "nmae: a\npeer-key-file: x\nversion: 3.5\nETCD_DATA_DIR: d\nconfig: {a: 1}\nx-for-others: 1\npeer-transport-security:\n  cert-fiel: a\n  key-file: k\n",
   );
   assert.deepEqual(
     notices.map(({ level, fields }) => [level, ...Object.values(fields)]),
     [
-      ["warn", "nmae", "name"],
-      ["warn", "cert-file", "client-transport-security: cert-file"],
-      ["warn", "raft-read-timeout"],
-      ["info", "x-for-others"],
       ["warn", "peer-transport-security: cert-fiel", "cert-file"],
+      ["warn", "nmae", "name"],
+      ["warn", "peer-key-file", "peer-transport-security: key-file"],
+      ["warn", "version"],
+      ["warn", "ETCD_DATA_DIR", "data-dir"],
+      ["info", "config"],
+      ["info", "x-for-others"],
     ],
   );
 });
 
-test("a file is read in the encoding that it was saved in, or refused with the line", () => {
+test("a file is read in the encoding that it was saved in, or rejected with the line number", () => {
   const text = "# Konfiguration\nname: 'infra-é'\n";
   for (const bytes of [
     Buffer.from(`\ufeff${text}`, "utf16le"),
@@ -235,4 +244,77 @@ test("a file is read in the encoding that it was saved in, or refused with the l
   assert.throws(() => readConfigFile("c.yml", () => Buffer.from(text, "latin1")), {
     message: "configuration file c.yml: line 2 is not UTF-8: save the file as UTF-8",
   });
+});
+
+test("the experimental-* keys that k3s writes take effect", () => {
+  const draft = parseConfigFile(`
+experimental-initial-corrupt-check: true
+experimental-watch-progress-notify-interval: 5000000000
+experimental-snapshot-catch-up-entries: 7
+v2-deprecation: not-yet
+`);
+  draft.settle();
+  const config = toServerConfig(draft.settings);
+  assert.equal(config.featureGates.InitialCorruptCheck, true);
+  assert.equal(config.watchProgressNotifyIntervalMs, 5000);
+  assert.equal(draft.settings["snapshot-catchup-entries"], 7);
+});
+
+test("every older flag has the same effect in a file as on the command line", () => {
+  const samples: { readonly [kind: string]: string } = {
+    boolean: "true",
+    duration: "7s",
+    text: "127.0.0.1:7",
+  };
+  for (const [name, { means }] of olderFlags) {
+    const text = samples[SettingsDraft.kindOf(name)!] ?? "7";
+    const parsed = parseArguments([`--${name}=${text}`]);
+    assert.ok(parsed.outcome === "parsed", name);
+    const draft = parseConfigFile(`${name}: ${text}`);
+    const [fromFlag, fromFile] = [parsed.draft.settle(), draft.settle()];
+    assert.deepEqual(draft.settings, parsed.draft.settings, name);
+    if (means !== "nothing") assert.deepEqual(fromFile, fromFlag, name);
+  }
+});
+
+test("an unquoted number or boolean keeps its spelling in a string setting", () => {
+  const { settings } = parseConfigFile(`
+auto-compaction-retention: 1000
+name: &name 007
+data-dir: *name
+initial-cluster-token: 1.10
+proxy: on
+peer-transport-security: {allowed-cn: [010, no, "a,b"]}
+`);
+  assert.equal(settings["auto-compaction-retention"], "1000");
+  assert.equal(settings.name, "007");
+  assert.equal(settings["data-dir"], "007");
+  assert.equal(settings["initial-cluster-token"], "1.10");
+  assert.equal(settings.proxy, "on");
+  assert.deepEqual(settings["peer-cert-allowed-cn"], ["010", "no", "a,b"]);
+});
+
+test("lists may be arrays or comma-separated, also in sections", () => {
+  const { settings } = parseConfigFile(`
+listen-client-urls: [http://127.0.0.1:1, http://127.0.0.1:2]
+log-outputs: stdout,stderr
+client-transport-security: {allowed-cn: "a,b", skip-client-san-verification: "1"}
+`);
+  assert.equal(settings["listen-client-urls"].length, 2);
+  assert.deepEqual(settings["log-outputs"], ["stderr", "stdout"]);
+  assert.deepEqual(settings["client-cert-allowed-cn"], ["a", "b"]);
+  assert.equal(settings["client-skip-client-san-verification"], true);
+});
+
+test("a top-level key cannot weaken a TLS section that Go etcd would have enforced", () => {
+  const draft = parseConfigFile(`
+peer-client-cert-auth: false
+experimental-peer-skip-client-san-verification: true
+peer-crl-file: revoked.pem
+peer-transport-security: {client-cert-auth: true}
+`);
+  assert.equal(draft.settle().length, 2);
+  assert.equal(draft.settings["peer-client-cert-auth"], true);
+  assert.equal(draft.settings["peer-skip-client-san-verification"], false);
+  assert.equal(draft.settings["peer-crl-file"], "revoked.pem");
 });

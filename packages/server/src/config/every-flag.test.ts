@@ -155,22 +155,18 @@ for (const flag of flagNames) {
     assert.deepEqual(result.draft.settings, drafted(flag, text).settings);
   });
 
-  test(`${flag} in a file says the same as --${flag}, or that it says nothing`, () => {
+  test(`${flag} in a file has the same effect as --${flag}`, () => {
+    if (flag === "version" || flag === "config-file") return;
     const text = sampleOf(flag);
     const { kind } = serverFlags[flag];
-    const value =
-      kind === "duration"
-        ? "7000000000"
-        : kind === "list" || kind === "set"
-          ? flag === "host-whitelist"
-            ? text
-            : `[${text}]`
-          : /^(?:boolean|u?int)/.test(kind)
-            ? text
-            : JSON.stringify(text);
-    const draft = parseConfigFile(`${flag}: ${value}\n`);
-    if (draft.notices.some(({ level }) => level === "warn")) return;
-    assert.deepEqual(draft.settings, drafted(flag, text).settings);
+    const values = [text, JSON.stringify(text)];
+    if (kind === "duration") values.push("7000000000");
+    if (kind === "list" || kind === "set") values.push(`[${text}]`);
+    for (const value of values) {
+      const draft = parseConfigFile(`${flag}: ${value}\n`);
+      assert.deepEqual(draft.notices, []);
+      assert.deepEqual(draft.settings, drafted(flag, text).settings, value);
+    }
   });
 }
 

@@ -1,6 +1,5 @@
 /**
- * The kinds of flag values: how each is read from the command line or a variable, and of which
- * Go type the configuration file wants it. Every parser throws ValueError with etcd's text.
+ * The kinds of flag values and their parsers. Every parser throws ValueError with etcd's message.
  */
 
 import { parseBool, quoteText, RangeValueError, ValueError } from "@kvorum/base";
@@ -39,7 +38,13 @@ export interface KindValues {
 
 export type FlagKind = keyof KindValues;
 
-const deprecationPhases = ["write-only", "write-only-skip-check", "write-only-drop-data", "gone"];
+const deprecationPhases = [
+  "not-yet",
+  "write-only",
+  "write-only-skip-check",
+  "write-only-drop-data",
+  "gone",
+];
 
 function choice<T extends string>(text: string, choices: readonly T[]): T {
   const found = choices.find((word) => word === text);

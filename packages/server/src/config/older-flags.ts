@@ -87,6 +87,8 @@ export const olderFlags: ReadonlyMap<string, OlderFlag> = new Map<string, OlderF
     name,
     { means: "gate", gate },
   ]),
+  // The spelling in the configuration file of 3.5 and 3.6.
+  ["experimental-snapshot-catch-up-entries", { means: "flag", flag: "snapshot-catchup-entries" }],
   ["debug", { means: "debug" }],
   ["log-output", { means: "flag", flag: "log-outputs" }],
   ["log-package-levels", { means: "no longer", kind: "text" }],
