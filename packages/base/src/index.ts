@@ -28,6 +28,7 @@ export {
 export { GrpcStatus } from "./grpc-status.ts";
 export type { Clock, Random, TimerHandle, Timers } from "./ports.ts";
 export { KVORUM_VERSION } from "./release.ts";
+export { BUDGET_MS, type EventLoop, type Priority, Scheduler, type Task } from "./scheduler.ts";
 export { SeededRandom } from "./seeded-random.ts";
 export { decodeTextFile, LineReader } from "./text-file.ts";
 export { afterAttentive, unboundedTimers } from "./timers.ts";
@@ -40,3 +41,4 @@ export {
   type MinorVersion,
   parseVersion,
 } from "./version.ts";
+export { WorkQueue } from "./work-queue.ts";

@@ -2,5 +2,6 @@
 export { boundToThisProcess } from "./bound-child.ts";
 export { DatagramReceiver, type ReceivedDatagram } from "./datagram-receiver.ts";
 export { FakeTime, settled } from "./fake-time.ts";
+export { ManualLoop } from "./manual-loop.ts";
 export { type NameScript, NameServer } from "./name-server.ts";
 export { realClock, realTimers } from "./real-time.ts";

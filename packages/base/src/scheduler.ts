@@ -1,0 +1,189 @@
+/**
+ * Time slicing for one event loop. All long work shares one budget per event-loop iteration, so a
+ * small request waits for at most about one budget however many kinds of long work are pending.
+ * See docs/decisions/0011-one-scheduler.md.
+ */
+
+import type { Clock, Timers } from "./ports.ts";
+
+/** Time that all tasks together may use in one event-loop iteration, in milliseconds. */
+export const BUDGET_MS = 4;
+
+/** The priorities, highest first, each with the largest fraction of the budget that it may use. */
+const MAX_SHARES = {
+  /** Applying committed entries. */
+  apply: 1,
+  /** Writing watch events and other stream messages. */
+  events: 1,
+  /** Setting up connections: TLS handshakes and first requests. */
+  connections: 1,
+  /** Writing large responses. */
+  transfer: 1 / 4,
+  /** Scans, hashes and checkpoints. */
+  background: 1 / 4,
+} as const;
+
+export type Priority = keyof typeof MAX_SHARES;
+
+/** The fraction of the budget reserved for each priority that has pending tasks. */
+const MIN_SHARE = 1 / Object.keys(MAX_SHARES).length;
+
+/** The fraction that background work shrinks to while the event loop is otherwise idle. */
+const IDLE_SHARE = 1 / 40;
+
+/**
+ * Performs one short step and returns true if it has more work. A task whose steps are too small to
+ * be scheduled individually may continue until the monotonic clock reaches `deadlineMs`. A task that
+ * throws is dropped, and the error propagates to the caller of `run` or to the event loop.
+ */
+export type Task = (deadlineMs: number) => boolean;
+
+export interface EventLoop {
+  readonly clock: Clock;
+  readonly timers: Timers;
+}
+
+/** The state of one priority. */
+interface Lane {
+  readonly maxMs: number;
+  /** Pending tasks in round-robin order. */
+  readonly tasks: Set<Task>;
+  spentMs: number;
+}
+
+const shared = new WeakMap<Timers, WeakMap<Clock, Scheduler>>();
+
+export class Scheduler {
+  readonly #clock: Clock;
+  readonly #timers: Timers;
+  readonly #budgetMs: number;
+  readonly #lanes: Lane[] = [];
+  readonly #laneOf = {} as Record<Priority, Lane>;
+  /** Time used since the end of the last pass. */
+  #spentMs = 0;
+  /** When the next pass was requested, or null if none is pending. */
+  #armedMs: number | null = null;
+  #current: Task | null = null;
+  #isCurrentCanceled = false;
+  /** Estimated time that the running step has added with `charge`. */
+  #chargedMs = 0;
+
+  /** Returns the scheduler shared by all components that use this clock and these timers. */
+  static of({ clock, timers }: EventLoop): Scheduler {
+    const byClock = shared.get(timers) ?? new WeakMap<Clock, Scheduler>();
+    const scheduler = byClock.get(clock) ?? new Scheduler({ clock, timers });
+    shared.set(timers, byClock.set(clock, scheduler));
+    return scheduler;
+  }
+
+  /**
+   * Creates a scheduler with a separate budget, for tests and the simulator. A budget of 0 runs one
+   * step per priority and iteration, which interleaves tasks even if the clock does not advance.
+   */
+  constructor({ clock, timers }: EventLoop, budgetMs = BUDGET_MS) {
+    this.#clock = clock;
+    this.#timers = timers;
+    this.#budgetMs = budgetMs;
+    for (const [priority, share] of Object.entries(MAX_SHARES)) {
+      const lane = { maxMs: share * budgetMs, tasks: new Set<Task>(), spentMs: 0 };
+      this.#laneOf[priority as Priority] = lane;
+      this.#lanes.push(lane);
+    }
+  }
+
+  /** Queues a task; never runs it synchronously. Has no effect if the task is already queued. */
+  post(priority: Priority, task: Task): void {
+    this.#laneOf[priority].tasks.add(task);
+    this.#arm();
+  }
+
+  /**
+   * Runs a task synchronously while the budget lasts, and queues it if it does not finish. Only queues
+   * it if another task is running, or if tasks of the same priority are pending.
+   */
+  run(priority: Priority, task: Task): void {
+    const lane = this.#laneOf[priority];
+    const sliceMs = this.#availableMs(lane);
+    if (this.#current !== null || lane.tasks.size > 0 || sliceMs < 0) this.post(priority, task);
+    else this.#runSlice(lane, sliceMs, task);
+  }
+
+  /** Removes a task. It is not called again unless it is queued again. */
+  cancel(task: Task): void {
+    for (const lane of this.#lanes) lane.tasks.delete(task);
+    if (task === this.#current) this.#isCurrentCanceled = true;
+  }
+
+  /** Charges the running task for work that it has caused but that runs after it returns. */
+  charge(durationMs: number): void {
+    this.#chargedMs += durationMs;
+  }
+
+  /** Time that a priority may still use in this iteration; negative if it has used too much. */
+  #availableMs(lane: Lane): number {
+    const minMs = MIN_SHARE * this.#budgetMs;
+    let freeMs = this.#budgetMs - this.#spentMs;
+    if (this.#armedMs !== null) {
+      for (const other of this.#lanes) {
+        if (other !== lane && other.tasks.size > 0) freeMs -= Math.max(0, minMs - other.spentMs);
+      }
+    }
+    return Math.min(lane.maxMs - lane.spentMs, Math.max(freeMs, minMs - lane.spentMs));
+  }
+
+  /** Runs at least one step: of `only` if given, otherwise of the pending tasks, round-robin. */
+  #runSlice(lane: Lane, sliceMs: number, only: Task | null): void {
+    const startMs = this.#clock.monotonicMs();
+    let usedMs = 0;
+    let next = only;
+    this.#chargedMs = 0;
+    try {
+      do {
+        const task: Task = next ?? lane.tasks.values().next().value!;
+        if (only === null) lane.tasks.delete(task);
+        next = null;
+        this.#current = task;
+        this.#isCurrentCanceled = false;
+        if (task(startMs + sliceMs - this.#chargedMs) && !this.#isCurrentCanceled) {
+          if (only === null) lane.tasks.add(task);
+          else next = task;
+        }
+        usedMs = this.#clock.monotonicMs() - startMs + this.#chargedMs;
+      } while (usedMs < sliceMs && (only === null ? lane.tasks.size > 0 : next !== null));
+    } finally {
+      this.#current = null;
+      lane.spentMs += usedMs;
+      this.#spentMs += usedMs;
+    }
+    if (next !== null) lane.tasks.add(next);
+    // Only a pass resets the budget. Small amounts carry over instead, which saves a timer per request.
+    if (next !== null || this.#spentMs > MIN_SHARE * this.#budgetMs) this.#arm();
+  }
+
+  #arm(): void {
+    if (this.#armedMs !== null) return;
+    this.#armedMs = this.#clock.monotonicMs();
+    this.#timers.soon(this.#pass);
+  }
+
+  /** Spends the rest of this iteration's budget on the pending tasks, then starts a new budget. */
+  readonly #pass = (): void => {
+    try {
+      for (const lane of this.#lanes) {
+        if (lane.tasks.size === 0) continue;
+        let sliceMs = this.#availableMs(lane);
+        if (lane === this.#laneOf.background) {
+          // Match the time that other work took: a lone request then waits for almost nothing.
+          const othersMs = this.#clock.monotonicMs() - this.#armedMs!;
+          sliceMs = Math.min(sliceMs, Math.max(IDLE_SHARE * this.#budgetMs, othersMs));
+        }
+        this.#runSlice(lane, sliceMs, null);
+      }
+    } finally {
+      this.#armedMs = null;
+      this.#spentMs = 0;
+      for (const lane of this.#lanes) lane.spentMs = 0;
+      if (this.#lanes.some((lane) => lane.tasks.size > 0)) this.#arm();
+    }
+  };
+}
