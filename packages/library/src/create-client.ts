@@ -8,9 +8,9 @@ import {
   renewingConnector,
   type TlsOptions,
 } from "@kvorum/client";
+import { InstrumentedClient } from "./instrumented-client.ts";
 import { DEFAULT_CALL_TIMEOUT_MS } from "./limits.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
-import { ToldClient } from "./told-client.ts";
 
 export function createClient(options: EtcdOptions): Client {
   const { endpoints = "localhost:2379", user, password, token } = options;
@@ -31,7 +31,9 @@ export function createClient(options: EtcdOptions): Client {
     callTimeoutMs: options.timeoutMs === undefined ? DEFAULT_CALL_TIMEOUT_MS : options.timeoutMs,
     ...(options.onFailedAttempt === undefined ? {} : { onFailedAttempt: options.onFailedAttempt }),
   };
-  return options.onCall === undefined ? new Client(all) : new ToldClient(all, options.onCall);
+  return options.onCall === undefined
+    ? new Client(all)
+    : new InstrumentedClient(all, options.onCall);
 }
 
 /**

@@ -17,9 +17,9 @@ import {
   pause,
 } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
-import { attentiveController } from "./attentive-controller.ts";
 import { RENEWAL_FRACTION, RENEWAL_RETRY_MS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
+import { pollingAbortController } from "./polling-abort-controller.ts";
 
 /** The reason of a lease's signal when it is lost; its keys are gone or about to go. */
 export class LeaseLostError extends Error {
@@ -36,7 +36,7 @@ export class Lease {
   readonly ttlSeconds: number;
   readonly #client: Client;
   readonly #ports: { readonly clock: Clock; readonly timers: Timers };
-  readonly #end = attentiveController(() => this.#checkClock());
+  readonly #end = pollingAbortController(() => this.#checkClock());
   #expiresMs: number;
   #expiry: TimerHandle | null = null;
   #isOver = false;

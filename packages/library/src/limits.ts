@@ -25,22 +25,22 @@ export const RENEWAL_RETRY_MS = 250;
  * Who gives up waiting for a lock or the like leaves its place first, and waits so many milliseconds for
  * that: a program may close its client next. What takes longer goes on behind it.
  */
-export const LEAVING_PATIENCE_MS = 500;
+export const CLEANUP_GRACE_MS = 500;
 
 /** Milliseconds for leaving a place; what cannot be left in that time ends with its lease. */
-export const LEAVING_TIMEOUT_MS = 5_000;
+export const CLEANUP_TIMEOUT_MS = 5_000;
 
 /**
  * Milliseconds that a live map gives a change to arrive before it asks the server how far it has come, and
  * between two such questions: a server that is busy with the watch leaves them unanswered.
  */
-export const PROGRESS_PAUSE_MS = 50;
+export const PROGRESS_INTERVAL_MS = 50;
 
 /** Changes that wait for a reader of a live map before they are folded into one. */
 export const MAX_WAITING_CHANGES = 1_024;
 
 /** Items of a queue that one look takes in. */
-export const QUEUE_LOOK_ITEMS = 32;
+export const QUEUE_PAGE_ITEMS = 32;
 
 /** How often a snapshot is asked for in all, each time with a new token, before its refusal stands. */
 export const MAX_SNAPSHOT_ATTEMPTS = 3;

@@ -9,15 +9,15 @@ import * as mvccpb from "@kvorum/proto/mvccpb";
 import type { RecipeCalls } from "./calls.ts";
 import {
   type Candidate,
-  type FoundPlace,
-  findPlace,
+  enqueue,
+  type FoundWaiter,
+  findWaiter,
   isCreatedAt,
-  isPlace,
+  isWaiter,
   leave,
   leaving,
   queueRange,
-  takePlace,
-  waitForTurn,
+  waitForPredecessors,
 } from "./queue.ts";
 
 type Header = pb.ResponseHeader | null;
@@ -39,16 +39,16 @@ export async function campaign(
   value: Uint8Array,
 ): Promise<WonElection> {
   const { name, leaseId: lease } = candidate;
-  const place = await takePlace(calls, candidate, value);
-  const leader = { name, key: place.key, rev: place.revision, lease };
+  const waiter = await enqueue(calls, candidate, value);
+  const leader = { name, key: waiter.key, rev: waiter.revision, lease };
   try {
-    if (!equalBytes(place.value, value)) await proclaim(calls, leader, value);
-    if (!place.hasTurn && (await waitForTurn(calls, name, place)) === null) {
+    if (!equalBytes(waiter.value, value)) await proclaim(calls, leader, value);
+    if (!waiter.isFirst && (await waitForPredecessors(calls, name, waiter)) === null) {
       throw new RequestError("ElectionNotLeader");
     }
-    return { leader, header: place.header };
+    return { leader, header: waiter.header };
   } catch (error) {
-    await leave(calls, place);
+    await leave(calls, waiter);
     throw error;
   }
 }
@@ -94,9 +94,9 @@ export async function currentLeader(calls: RecipeCalls, name: Uint8Array): Promi
   return { header: leader.header, kv: leader.kv };
 }
 
-async function findLeader(calls: RecipeCalls, name: Uint8Array): Promise<FoundPlace> {
+async function findLeader(calls: RecipeCalls, name: Uint8Array): Promise<FoundWaiter> {
   for (;;) {
-    const found = await findPlace(calls, name);
+    const found = await findWaiter(calls, name);
     const { kv, hasValue } = found;
     if (kv === null || hasValue) return found;
     const own = (await calls.range({ key: kv.key })).kvs[0];
@@ -149,7 +149,7 @@ async function firstPut(
 ): Promise<ObservedLeader | "canceled" | "compacted"> {
   for await (const response of calls.watch({ ...queueRange(name), startRevision })) {
     for (const { type, kv } of response.events) {
-      if (type === mvccpb.EventType.PUT && kv !== null && isPlace(name, kv))
+      if (type === mvccpb.EventType.PUT && kv !== null && isWaiter(name, kv))
         return { header: response.header, kv };
     }
     if (response.compactRevision !== 0) return "compacted";

@@ -5,7 +5,7 @@
 
 import { type etcdserverpb, RequestError } from "@kvorum/proto";
 import type { RecipeCalls } from "./calls.ts";
-import { type Candidate, leave, takePlace, waitForTurn } from "./queue.ts";
+import { type Candidate, enqueue, leave, waitForPredecessors } from "./queue.ts";
 
 export interface AcquiredLock {
   /** Deleting it gives the lock back. */
@@ -22,14 +22,14 @@ export interface AcquiredLock {
  * @throws RequestError SessionExpired when the lease ended meanwhile; what `calls` rejects with.
  */
 export async function acquireLock(calls: RecipeCalls, candidate: Candidate): Promise<AcquiredLock> {
-  const place = await takePlace(calls, candidate, new Uint8Array(0));
-  if (place.hasTurn) return { key: place.key, revision: place.revision, header: place.header };
+  const waiter = await enqueue(calls, candidate, new Uint8Array(0));
+  if (waiter.isFirst) return { key: waiter.key, revision: waiter.revision, header: waiter.header };
   try {
-    const own = await waitForTurn(calls, candidate.name, place);
+    const own = await waitForPredecessors(calls, candidate.name, waiter);
     if (own === null) throw new RequestError("SessionExpired");
-    return { key: place.key, revision: place.revision, header: own.header };
+    return { key: waiter.key, revision: waiter.revision, header: own.header };
   } catch (error) {
-    await leave(calls, place);
+    await leave(calls, waiter);
     throw error;
   }
 }
@@ -39,8 +39,8 @@ export async function tryLock(
   calls: RecipeCalls,
   candidate: Candidate,
 ): Promise<AcquiredLock | null> {
-  const place = await takePlace(calls, candidate, new Uint8Array(0));
-  if (place.hasTurn) return { key: place.key, revision: place.revision, header: place.header };
-  await leave(calls, place);
+  const waiter = await enqueue(calls, candidate, new Uint8Array(0));
+  if (waiter.isFirst) return { key: waiter.key, revision: waiter.revision, header: waiter.header };
+  await leave(calls, waiter);
   return null;
 }

@@ -10,7 +10,7 @@ import * as pb from "@kvorum/proto/etcdserverpb";
 import * as mvccpb from "@kvorum/proto/mvccpb";
 import type { RecipeCalls } from "./calls.ts";
 
-export interface Place {
+export interface Waiter {
   readonly key: Uint8Array;
   /** Create revision of the key: the place in the order. */
   readonly revision: number;
@@ -19,7 +19,7 @@ export interface Place {
   /** Of the answer that gave the place. */
   readonly header: pb.ResponseHeader | null;
   /** Nobody is in front. */
-  readonly hasTurn: boolean;
+  readonly isFirst: boolean;
 }
 
 export interface Candidate {
@@ -46,13 +46,13 @@ export function queueRange(name: Uint8Array): { key: Uint8Array; rangeEnd: Uint8
  * Whether a key below the name is a place: it is named for the lease that it ends with, as Go's clients
  * do it too. Any other key is somebody else's, and in nobody's way.
  */
-export function isPlace(name: Uint8Array, { key, lease }: mvccpb.KeyValue): boolean {
+export function isWaiter(name: Uint8Array, { key, lease }: mvccpb.KeyValue): boolean {
   if (lease === 0n) return false;
   const suffix = bytesToLatin1(key.subarray(name.length + 1));
   return suffix === BigInt.asUintN(64, lease).toString(16) || suffix === lease.toString(16);
 }
 
-export interface FoundPlace {
+export interface FoundWaiter {
   /** Null: there is no such place. */
   readonly kv: mvccpb.KeyValue | null;
   /** False where other keys were in front: the place came without its value. */
@@ -62,19 +62,19 @@ export interface FoundPlace {
 }
 
 /** Keys that are asked for at a time where others lie among the places. */
-const MAX_LOOK_KEYS = 1_000;
+const MAX_PAGE_KEYS = 1_000;
 
 /** The oldest place, which has the turn; with `before`, the youngest of those that are older than that. */
-export async function findPlace(
+export async function findWaiter(
   calls: RecipeCalls,
   name: Uint8Array,
   before?: number,
-): Promise<FoundPlace> {
+): Promise<FoundWaiter> {
   const isOldest = before === undefined;
   const { ASCEND, DESCEND } = pb.SortOrder;
   let first: pb.RangeResponse | null = null;
   let bounds: Init<pb.RangeRequest> = isOldest ? {} : { maxCreateRevision: before - 1 };
-  for (let limit = 1; ; limit = Math.min(limit * 10, MAX_LOOK_KEYS)) {
+  for (let limit = 1; ; limit = Math.min(limit * 10, MAX_PAGE_KEYS)) {
     const answer = await calls.range({
       ...queueRange(name),
       ...bounds,
@@ -84,7 +84,7 @@ export async function findPlace(
       sortOrder: isOldest ? ASCEND : DESCEND,
     });
     first ??= answer;
-    const kv = answer.kvs.find((one) => isPlace(name, one)) ?? null;
+    const kv = answer.kvs.find((one) => isWaiter(name, one)) ?? null;
     if (kv !== null || answer.kvs.length < limit) {
       return { kv, hasValue: answer === first, header: first.header };
     }
@@ -104,11 +104,11 @@ export function isCreatedAt(key: Uint8Array, revision: number): Init<pb.Compare>
 }
 
 /** Takes a place at the end, or finds the one that the lease has already. */
-export async function takePlace(
+export async function enqueue(
   calls: RecipeCalls,
   { name, leaseId }: Candidate,
   value: Uint8Array,
-): Promise<Place> {
+): Promise<Waiter> {
   const prefix = queueRange(name).key;
   const suffix = utf8ToBytes(BigInt.asUintN(64, leaseId).toString(16));
   const key = new Uint8Array(prefix.length + suffix.length);
@@ -131,13 +131,13 @@ export async function takePlace(
   const own = response.responses[0]?.responseRange?.kvs[0];
   const revision = succeeded ? (header?.revision ?? 0) : (own?.createRevision ?? 0);
   const first = response.responses[1]?.responseRange?.kvs[0];
-  const place = { key, revision, value: succeeded ? value : (own?.value ?? NO_BYTES), header };
-  if (first === undefined || equalBytes(first.key, key)) return { ...place, hasTurn: true };
-  if (isPlace(name, first)) return { ...place, hasTurn: false };
+  const waiter = { key, revision, value: succeeded ? value : (own?.value ?? NO_BYTES), header };
+  if (first === undefined || equalBytes(first.key, key)) return { ...waiter, isFirst: true };
+  if (isWaiter(name, first)) return { ...waiter, isFirst: false };
   try {
-    return { ...place, hasTurn: (await findPlace(calls, name, revision)).kv === null };
+    return { ...waiter, isFirst: (await findWaiter(calls, name, revision)).kv === null };
   } catch (error) {
-    await leave(calls, place);
+    await leave(calls, waiter);
     throw error;
   }
 }
@@ -146,27 +146,27 @@ export async function takePlace(
  * Resolves when every older key is gone and the own one is still there, with the answer that says
  * so; null where the own one is gone too.
  */
-export async function waitForTurn(
+export async function waitForPredecessors(
   calls: RecipeCalls,
   name: Uint8Array,
-  place: Place,
+  waiter: Waiter,
 ): Promise<pb.RangeResponse | null> {
   for (;;) {
-    const { kv, header } = await findPlace(calls, name, place.revision);
+    const { kv, header } = await findWaiter(calls, name, waiter.revision);
     if (kv === null) break;
     await waitForDelete(calls, kv.key, (header?.revision ?? 0) + 1);
   }
-  const own = await calls.range({ key: place.key });
-  return own.kvs[0]?.createRevision === place.revision ? own : null;
+  const own = await calls.range({ key: waiter.key });
+  return own.kvs[0]?.createRevision === waiter.revision ? own : null;
 }
 
 /** Resolves when the one who has the turn now has left it; at once where nobody has it. */
 export async function waitForOwner(calls: RecipeCalls, name: Uint8Array): Promise<void> {
-  let owner = await findPlace(calls, name);
+  let owner = await findWaiter(calls, name);
   const revision = owner.kv?.createRevision;
   while (owner.kv !== null && owner.kv.createRevision === revision) {
     await waitForDelete(calls, owner.kv.key, (owner.header?.revision ?? 0) + 1);
-    owner = await findPlace(calls, name);
+    owner = await findWaiter(calls, name);
   }
 }
 
@@ -185,11 +185,11 @@ async function waitForDelete(
 }
 
 /** Leaves the queue, where the place is still this one. */
-export function leave(calls: RecipeCalls, place: Pick<Place, "key" | "revision">): Promise<void> {
-  return calls.withdraw(leaving(place));
+export function leave(calls: RecipeCalls, waiter: Pick<Waiter, "key" | "revision">): Promise<void> {
+  return calls.withdraw(leaving(waiter));
 }
 
-export function leaving({ key, revision }: Pick<Place, "key" | "revision">): Init<pb.TxnRequest> {
+export function leaving({ key, revision }: Pick<Waiter, "key" | "revision">): Init<pb.TxnRequest> {
   return {
     compare: [isCreatedAt(key, revision)],
     success: [{ requestDeleteRange: { key } }],

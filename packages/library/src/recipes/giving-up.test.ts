@@ -10,7 +10,7 @@ import type { Store } from "../store.ts";
 import { SmallEtcd } from "../testing/small-etcd.ts";
 import { Barrier, Notice, Rendezvous } from "./barriers.ts";
 import { Election } from "./election.ts";
-import { LeaseTurns } from "./lease-turns.ts";
+import { LocalLockQueue } from "./local-lock-queue.ts";
 import { Mutex } from "./mutex.ts";
 import { ReadWriteLock } from "./read-write-lock.ts";
 import { Semaphore } from "./semaphore.ts";
@@ -119,11 +119,11 @@ test("Mutex: a lease that serves for very many locks keeps nothing of those that
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const lease = await store.lease(60);
-  const turns = LeaseTurns.of(lease, store.keySpace.key("x"));
+  const turns = LocalLockQueue.of(lease, store.keySpace.key("x"));
   const lock = await new Mutex(store, "x").acquire({ lease });
-  assert.equal(LeaseTurns.of(lease, store.keySpace.key("x")), turns);
+  assert.equal(LocalLockQueue.of(lease, store.keySpace.key("x")), turns);
   await lock.release();
-  assert.notEqual(LeaseTurns.of(lease, store.keySpace.key("x")), turns);
+  assert.notEqual(LocalLockQueue.of(lease, store.keySpace.key("x")), turns);
 });
 
 for (const [name, prepare] of Object.entries(waits)) {

@@ -7,12 +7,12 @@
  * to other systems, which refuse smaller ones than they have seen.
  */
 
-import { attentiveController } from "../attentive-controller.ts";
 import { clientClosed } from "../client-closed.ts";
 import type { Key } from "../keys.ts";
 import type { Lease } from "../lease.ts";
-import { DEFAULT_TTL_SECONDS, LEAVING_TIMEOUT_MS } from "../limits.ts";
+import { CLEANUP_TIMEOUT_MS, DEFAULT_TTL_SECONDS } from "../limits.ts";
 import type { CallOptions, WaitOptions } from "../options.ts";
+import { pollingAbortController } from "../polling-abort-controller.ts";
 import type { Store } from "../store.ts";
 import { joinSignals } from "./joined-signal.ts";
 import { soonAfterAbort } from "./soon-after-abort.ts";
@@ -36,7 +36,7 @@ export class Holding {
   readonly #release: (options: CallOptions) => Promise<void>;
   readonly #lease: Lease;
   /** The lease looks at the clock when it is asked, and aborts this one as well. */
-  readonly #end = attentiveController(() => this.#lease.isAlive);
+  readonly #end = pollingAbortController(() => this.#lease.isAlive);
   readonly #onLeaseEnd: () => void;
   #state: "held" | "being released" | "over" = "held";
 
@@ -146,7 +146,7 @@ async function holdUntilAborted<Result>(
   work: (held: HoldingLease) => Promise<Result>,
 ): Promise<Result> {
   const held = await holdingLease(store, options);
-  const limit = { timeoutMs: LEAVING_TIMEOUT_MS };
+  const limit = { timeoutMs: CLEANUP_TIMEOUT_MS };
   const attempt = async (): Promise<Result> => {
     try {
       return await work(held);

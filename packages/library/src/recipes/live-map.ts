@@ -6,11 +6,11 @@
 import { allowManyListeners, pause } from "@kvorum/client";
 import type { Entry } from "../entry.ts";
 import { type KeyRange, keyText } from "../keys.ts";
-import { MAX_WAITING_CHANGES, PROGRESS_PAUSE_MS, RENEWAL_RETRY_MS } from "../limits.ts";
+import { MAX_WAITING_CHANGES, PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import { type Change, CompactedError, UnsureProgressError, type Watch } from "../watch.ts";
-import { isPassing } from "./passing.ts";
+import { isTransient } from "./transient-errors.ts";
 
 /** What a live map changed at one revision. */
 export interface LiveChange<Value> {
@@ -113,7 +113,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
     // After the end a pause takes no time, and #follow() lets those go who wait.
     const { signal } = this.#stop;
     while (this.#waiting.length > 0 && !signal.aborted) {
-      await pause(PROGRESS_PAUSE_MS, signal, this.#store.ports.timers);
+      await pause(PROGRESS_INTERVAL_MS, signal, this.#store.ports.timers);
       if (this.#waiting.length > 0) this.#watch?.requestProgress();
     }
     this.#isAskingProgress = false;
@@ -160,7 +160,7 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
         await this.#watchOn(signal);
       } catch (error) {
         if (signal.aborted) break;
-        if (!isPassing(error)) {
+        if (!isTransient(error)) {
           this.#fail(error);
           return;
         }

@@ -11,7 +11,7 @@ import {
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
 import { Holding, type HoldingLease, type HoldOptions, withHoldingLease } from "./holding.ts";
-import { LeaseTurns } from "./lease-turns.ts";
+import { LocalLockQueue } from "./local-lock-queue.ts";
 
 /**
  * Guarantees: no two holders at once as long as their work is fenced (see Holding); the one who waits
@@ -35,7 +35,7 @@ export class Mutex {
   /** Waits for the lock. Rejects when the signal is aborted or the lease is lost meanwhile. */
   acquire(options: HoldOptions = {}): Promise<Holding> {
     return withHoldingLease(this.#store, options, async (held) => {
-      const turns = LeaseTurns.of(held.lease, this.#name);
+      const turns = LocalLockQueue.of(held.lease, this.#name);
       await turns.take(held.signal);
       return this.#holding(held, turns, await this.#ask(held, turns, acquireLock));
     });
@@ -44,7 +44,7 @@ export class Mutex {
   /** The lock if it is free now, else null. */
   tryAcquire(options: HoldOptions = {}): Promise<Holding | null> {
     return withHoldingLease(this.#store, options, async (held) => {
-      const turns = LeaseTurns.of(held.lease, this.#name);
+      const turns = LocalLockQueue.of(held.lease, this.#name);
       const acquired = turns.tryTake() ? await this.#ask(held, turns, tryLock) : null;
       if (acquired !== null) return this.#holding(held, turns, acquired);
       await held.end({});
@@ -73,7 +73,7 @@ export class Mutex {
 
   #ask<Won>(
     { signal, lease }: HoldingLease,
-    turns: LeaseTurns,
+    turns: LocalLockQueue,
     lock: (calls: RecipeCalls, candidate: Candidate) => Promise<Won>,
   ): Promise<Won> {
     const calls = this.#store.recipeCalls({ signal });
@@ -81,7 +81,7 @@ export class Mutex {
     return turns.ask(signal, () => asClientErrors(lock(calls, candidate)));
   }
 
-  #holding(held: HoldingLease, turns: LeaseTurns, acquired: AcquiredLock): Holding {
+  #holding(held: HoldingLease, turns: LocalLockQueue, acquired: AcquiredLock): Holding {
     const key = this.#store.keySpace.strip(acquired.key);
     const token = acquired.revision;
     // A later holder with the same lease has the same key.

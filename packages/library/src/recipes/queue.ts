@@ -6,10 +6,10 @@ import type { Entry } from "../entry.ts";
 import type { Key } from "../keys.ts";
 import type { Lease } from "../lease.ts";
 import {
+  CLEANUP_TIMEOUT_MS,
   DEFAULT_CALL_TIMEOUT_MS,
   DEFAULT_TTL_SECONDS,
-  LEAVING_TIMEOUT_MS,
-  QUEUE_LOOK_ITEMS,
+  QUEUE_PAGE_ITEMS,
   RENEWAL_RETRY_MS,
 } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
@@ -17,8 +17,8 @@ import type { Store } from "../store.ts";
 import { CompactedError } from "../watch.ts";
 import { joinSignals } from "./joined-signal.ts";
 import { nextChange } from "./next-change.ts";
-import { isPassing } from "./passing.ts";
 import { soonAfterAbort } from "./soon-after-abort.ts";
+import { isTransient } from "./transient-errors.ts";
 import { withinTime } from "./within-time.ts";
 
 const PRIORITY_DIGITS = 5;
@@ -101,7 +101,7 @@ export class Queue<Value = string> {
           item = await this.#next(lease, call);
         } catch (error) {
           if (signal?.aborted) return;
-          if (!isPassing(error)) throw error;
+          if (!isTransient(error)) throw error;
           // An item may have been claimed without an answer: it is free when the lease ends.
           lease.release().catch(() => {
             // It is renewed no more, and runs out.
@@ -130,7 +130,7 @@ export class Queue<Value = string> {
   async #leave(lease: Lease, signal: AbortSignal | undefined): Promise<void> {
     if (!signal?.aborted) return await lease.release();
     const { timers } = this.#items.ports;
-    const released = lease.release({ timeoutMs: LEAVING_TIMEOUT_MS }).catch(() => {
+    const released = lease.release({ timeoutMs: CLEANUP_TIMEOUT_MS }).catch(() => {
       // It is renewed no more, and runs out.
     });
     const drop = (): Promise<void> => Promise.resolve();
@@ -155,7 +155,7 @@ export class Queue<Value = string> {
     let first = 0;
     for (;;) {
       const range = from === "" ? {} : { from };
-      const page = await this.#items.list(range, { ...call, limit: QUEUE_LOOK_ITEMS });
+      const page = await this.#items.list(range, { ...call, limit: QUEUE_PAGE_ITEMS });
       first ||= page.revision;
       const names = page.entries.map(({ key }) => key);
       if (names.length === 0) return { item: null, revision: first };

@@ -3,7 +3,7 @@
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
 import type { Holding, HoldOptions } from "./holding.ts";
-import { takePlace } from "./places.ts";
+import { enqueue } from "./waiters.ts";
 
 /**
  * Guarantees: a writer holds it alone, readers together, as long as their work is fenced (see Holding).
@@ -22,11 +22,11 @@ export class ReadWriteLock {
   read(options: HoldOptions = {}): Promise<Holding> {
     const mayRead = (ahead: readonly { readonly value: string }[]): boolean =>
       ahead.every(({ value }) => value === "read");
-    return takePlace(this.#store, this.#name, "read", options, mayRead);
+    return enqueue(this.#store, this.#name, "read", options, mayRead);
   }
 
   /** Alone. */
   write(options: HoldOptions = {}): Promise<Holding> {
-    return takePlace(this.#store, this.#name, "write", options, (ahead) => ahead.length === 0);
+    return enqueue(this.#store, this.#name, "write", options, (ahead) => ahead.length === 0);
   }
 }

@@ -4,8 +4,8 @@ import { ClientError, pause } from "@kvorum/client";
 import type { Key } from "../keys.ts";
 import { RENEWAL_RETRY_MS } from "../limits.ts";
 import type { Store } from "../store.ts";
-import { isRefusal } from "./passing.ts";
 import { soonAfterAbort } from "./soon-after-abort.ts";
+import { isPermanent } from "./transient-errors.ts";
 
 /**
  * Guarantees: each due time is taken by one process at most, whoever's clock gets there first; clocks
@@ -73,7 +73,7 @@ export class Schedule {
       });
       return isMine ? "taken" : "gone";
     } catch (error) {
-      if (!(error instanceof ClientError) || isRefusal(error)) throw error;
+      if (!(error instanceof ClientError) || isPermanent(error)) throw error;
       // A write without an answer may have taken it, for nobody to run: it must not run twice.
       return isWritten && error.outcome === "may have happened" ? "gone" : "open";
     }

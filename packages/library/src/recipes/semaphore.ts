@@ -3,7 +3,7 @@
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
 import type { Holding, HoldOptions } from "./holding.ts";
-import { takePlace } from "./places.ts";
+import { enqueue } from "./waiters.ts";
 
 /**
  * Guarantees: no more than `permits` holders at once, as long as their work is fenced (see Holding);
@@ -25,7 +25,7 @@ export class Semaphore {
   }
 
   acquire(options: HoldOptions = {}): Promise<Holding> {
-    const mayGoOn = (ahead: readonly unknown[]): boolean => ahead.length < this.#permits;
-    return takePlace(this.#store, this.#name, "permit", options, mayGoOn);
+    const mayProceed = (ahead: readonly unknown[]): boolean => ahead.length < this.#permits;
+    return enqueue(this.#store, this.#name, "permit", options, mayProceed);
   }
 }

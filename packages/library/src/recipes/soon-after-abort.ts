@@ -2,7 +2,7 @@
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import { allowManyListeners, canceledError } from "@kvorum/client";
-import { LEAVING_PATIENCE_MS } from "../limits.ts";
+import { CLEANUP_GRACE_MS } from "../limits.ts";
 
 /**
  * Settles as the work does. Once the signal is aborted the work has a moment to clean up; then this rejects
@@ -22,7 +22,7 @@ export function soonAfterAbort<Result>(
     let timer: TimerHandle | null = null;
     let isLeft = false;
     const onAbort = (): void => {
-      timer = timers.after(LEAVING_PATIENCE_MS, () => {
+      timer = timers.after(CLEANUP_GRACE_MS, () => {
         isLeft = true;
         reject(canceledError(true));
       });

@@ -9,9 +9,9 @@ import type { Lease } from "../lease.ts";
 import type { CallOptions } from "../options.ts";
 import type { HoldingLease } from "./holding.ts";
 
-const turnsOfLeases = new WeakMap<Lease, Map<string, LeaseTurns>>();
+const turnsOfLeases = new WeakMap<Lease, Map<string, LocalLockQueue>>();
 
-export class LeaseTurns {
+export class LocalLockQueue {
   #isTaken = false;
   readonly #waiting = new Set<() => void>();
   /** Deletes the key of one that could not be released. */
@@ -28,11 +28,11 @@ export class LeaseTurns {
    *
    * @param name - the whole key, with namespaces.
    */
-  static of(lease: Lease, name: Uint8Array): LeaseTurns {
-    const byName = turnsOfLeases.get(lease) ?? new Map<string, LeaseTurns>();
+  static of(lease: Lease, name: Uint8Array): LocalLockQueue {
+    const byName = turnsOfLeases.get(lease) ?? new Map<string, LocalLockQueue>();
     turnsOfLeases.set(lease, byName);
     const key = bytesToLatin1(name);
-    const turns = byName.get(key) ?? new LeaseTurns(() => byName.delete(key));
+    const turns = byName.get(key) ?? new LocalLockQueue(() => byName.delete(key));
     byName.set(key, turns);
     return turns;
   }

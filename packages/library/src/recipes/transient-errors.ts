@@ -4,7 +4,7 @@ import { ClientError } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
 
 /** Servers that are away, have no leader or too much to do, and a lease that somebody has ended. */
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   if (!(error instanceof ClientError) || error.code === "ClientClosed") return false;
   return (
     error.status === GrpcStatus.Unavailable ||
@@ -21,6 +21,6 @@ const REFUSALS: ReadonlySet<number> = new Set([
 ]);
 
 /** Servers that take no such call from this program, such as one with a wrong password. */
-export function isRefusal(error: ClientError): boolean {
+export function isPermanent(error: ClientError): boolean {
   return error.code === "ClientClosed" || REFUSALS.has(error.status);
 }

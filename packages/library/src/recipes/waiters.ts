@@ -10,15 +10,15 @@ import { Holding, type HoldOptions, withHoldingLease } from "./holding.ts";
 import { nextChange } from "./next-change.ts";
 
 /** Decides by those in front, the oldest first, whether a place may go on. */
-export type MayGoOn = (ahead: readonly Entry<string>[]) => boolean;
+export type MayProceed = (ahead: readonly Entry<string>[]) => boolean;
 
 /** Takes a place of a kind, and waits until it may go on. */
-export function takePlace(
+export function enqueue(
   store: Store<string>,
   name: Key,
   kind: string,
   options: HoldOptions,
-  mayGoOn: MayGoOn,
+  mayProceed: MayProceed,
 ): Promise<Holding> {
   return withHoldingLease(store, options, async (held) => {
     const { lease, signal } = held;
@@ -27,7 +27,7 @@ export function takePlace(
     const key = `${lease.id.toString(16)}-${crypto.randomUUID()}`;
     held.leave = (call) => line.delete(key, call);
     const { revision } = await line.put(key, kind, { lease, signal });
-    await waitInLine(line, { key, revision }, mayGoOn, signal);
+    await waitForPredecessors(line, { key, revision }, mayProceed, signal);
     const whole = store.keySpace.strip(line.keySpace.key(key));
     return new Holding({
       key: whole,
@@ -39,14 +39,14 @@ export function takePlace(
 }
 
 /** Places are named for their lease; any other key below the name is somebody else's. */
-function isPlace({ keyBytes, lease }: Entry<string>): boolean {
+function isWaiter({ keyBytes, lease }: Entry<string>): boolean {
   return lease !== null && keyText(keyBytes)?.startsWith(`${lease.toString(16)}-`) === true;
 }
 
-async function waitInLine(
+async function waitForPredecessors(
   line: Store<string>,
   place: { readonly key: string; readonly revision: number },
-  mayGoOn: MayGoOn,
+  mayProceed: MayProceed,
   signal: AbortSignal,
 ): Promise<void> {
   for (;;) {
@@ -54,9 +54,9 @@ async function waitInLine(
       {},
       { maxCreateRevision: place.revision, sort: { by: "createRevision" }, signal },
     );
-    const entries = keys.filter(isPlace);
+    const entries = keys.filter(isWaiter);
     if (entries.at(-1)?.key !== place.key) throw new Error("the place in the line is gone");
-    if (mayGoOn(entries.slice(0, -1))) return;
+    if (mayProceed(entries.slice(0, -1))) return;
     await nextChange(line, { from: revision + 1, only: "delete", signal });
     signal.throwIfAborted();
   }

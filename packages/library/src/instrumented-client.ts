@@ -4,7 +4,7 @@ import { Client, type ClientOptions, type Method } from "@kvorum/client";
 import type { Init } from "@kvorum/proto";
 import type { CallOptions, OnCall } from "./options.ts";
 
-export class ToldClient extends Client {
+export class InstrumentedClient extends Client {
   readonly #onCall: OnCall;
 
   constructor(options: ClientOptions, onCall: OnCall) {

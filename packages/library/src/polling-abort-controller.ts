@@ -2,7 +2,7 @@
  * An AbortController whose signal first looks whether it should be aborted when it is asked. Who has kept the
  * signal gets the truth as well, and who only listens is told as ever.
  */
-export function attentiveController(look: () => void): AbortController {
+export function pollingAbortController(look: () => void): AbortController {
   const controller = new AbortController();
   const { signal } = controller;
   const { prototype } = AbortSignal;
