@@ -79,6 +79,16 @@ test("Client.unary() takes endpoints in turn", async () => {
   assert.deepEqual([...counts.values()], [2, 2, 2]);
 });
 
+test("the first call of a client goes to a random endpoint", async () => {
+  const endpoints = ["a:1", "b:1", "c:1"];
+  for (const [index, endpoint] of endpoints.entries()) {
+    const random = { below: () => index };
+    const { client, calls } = scripted(() => rangeAnswer, { endpoints, random });
+    await client.unary(kv.range, {});
+    assert.equal(calls[0]!.endpoint, endpoint);
+  }
+});
+
 test("Client.unary() comes back to an endpoint that was lost while others are connected", async () => {
   const { client, calls, channels } = scripted(() => rangeAnswer, { endpoints: ["a:1", "b:1"] });
   await client.unary(kv.range, {});
@@ -420,7 +430,11 @@ test("a login asks the next member when one does not answer", async () => {
         ? known("ContextDeadlineExceeded")
         : pb.encodeAuthenticateResponse({ token: "t" });
     },
-    { endpoints: ["a:1", "b:1"], credentials: { kind: "password", name: "root", password: "pw" } },
+    {
+      endpoints: ["a:1", "b:1"],
+      credentials: { kind: "password", name: "root", password: "pw" },
+      random: { below: () => 0 },
+    },
   );
   const answer = client.unary(kv.range, {});
   await time.advanceSettled(1000);

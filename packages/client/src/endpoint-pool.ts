@@ -103,6 +103,8 @@ export class EndpointPool {
     this.#timers = options.timers;
     this.#random = options.random;
     this.#slots = options.endpoints.map(idleSlot);
+    // Start at a random endpoint, so that short-lived clients do not all use the first one.
+    if (this.#slots.length > 1) this.#next = this.#random.below(this.#slots.length);
   }
 
   /** Keeps the connections to endpoints that stay; those of the others end after a while. */
@@ -223,7 +225,12 @@ export class EndpointPool {
   }
 
   #openMissing(): void {
-    for (const slot of this.#slots) if (needsChannel(slot)) this.#open(slot);
+    // In round-robin order, because a waiting caller gets the first connection that opens.
+    const slots = this.#slots;
+    for (let step = 0; step < slots.length; step++) {
+      const slot = slots[(this.#next + step) % slots.length]!;
+      if (needsChannel(slot)) this.#open(slot);
+    }
   }
 
   #open(slot: Slot): void {
