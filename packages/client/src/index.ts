@@ -46,7 +46,6 @@ export {
   type ResolveSrv,
   resolveSrv,
   type SrvRecord,
-  srvResolver,
 } from "./srv-records.ts";
 export { systemClock, systemTimers } from "./system-ports.ts";
 export {

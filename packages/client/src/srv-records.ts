@@ -1,14 +1,15 @@
 /**
- * DNS SRV records, by which clients find endpoints and members find each other. Order: by priority,
- * and among equals by chance in proportion to weight (RFC 2782).
+ * DNS SRV records, which clients use to find endpoints and members use to find each other. Records
+ * are sorted by priority, and randomly by weight within a priority (RFC 2782).
  */
 
-import { promises as dns, getServers } from "node:dns";
+import type { SrvRecord as RawRecord } from "node:dns";
 import type { Random } from "@kvorum/base";
+import { lookUpSrv, type SrvLookupOptions } from "@kvorum/names";
 import { systemRandom } from "./system-ports.ts";
 
 export interface SrvRecord {
-  /** A host name without a dot at its end. */
+  /** A host name without a trailing dot. */
   readonly host: string;
   readonly port: number;
 }
@@ -16,56 +17,15 @@ export interface SrvRecord {
 /** Rejects with an error whose message names the cause. */
 export type ResolveSrv = (name: string) => Promise<readonly SrvRecord[]>;
 
-const REASONS: { readonly [code: string]: string } = {
-  ENOTFOUND: "no such host",
-  ENODATA: "no such host",
-  ECONNREFUSED: "connection refused",
-  ETIMEOUT: "i/o timeout",
-  EREFUSED: "server misbehaving",
-  ESERVFAIL: "server misbehaving",
-};
-
-interface RawRecord {
-  readonly name: string;
-  readonly port: number;
-  readonly priority: number;
-  readonly weight: number;
-}
-
-/** Asks the system's name servers. */
-export const resolveSrv: ResolveSrv = srvResolver(
-  (name) => dns.resolveSrv(name),
-  () => getServers(),
-);
-
-/** A ResolveSrv over any resolver of Node's. */
-export function srvResolver(
-  resolve: (name: string) => Promise<readonly RawRecord[]>,
-  servers: () => readonly string[],
-  random: Random = systemRandom,
-): ResolveSrv {
-  return async (name) => {
-    let records: readonly RawRecord[];
-    try {
-      records = await resolve(name);
-    } catch (error) {
-      const code = error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? "") : "";
-      const reason = REASONS[code] ?? (error instanceof Error ? error.message : String(error));
-      const [server] = servers();
-      const via = server === undefined ? "" : ` on ${withPort(server)}`;
-      throw new Error(`lookup ${name}${via}: ${reason}`, { cause: error });
-    }
-    return inOrder(records, random).map((record) => ({
-      host: record.name.replace(/\.$/, ""),
-      port: record.port,
-    }));
-  };
-}
-
-/** Node leaves out the port 53. */
-function withPort(server: string): string {
-  if (server.startsWith("[") || /^[^:]*:\d+$/.test(server)) return server;
-  return server.includes(":") ? `[${server}]:53` : `${server}:53`;
+/** Queries the system's name servers, unless `options` names others. */
+export async function resolveSrv(
+  name: string,
+  options: SrvLookupOptions = {},
+): Promise<readonly SrvRecord[]> {
+  return inOrder(await lookUpSrv(name, options), systemRandom).map((record) => ({
+    host: record.name.replace(/\.$/, ""),
+    port: record.port,
+  }));
 }
 
 function inOrder(records: readonly RawRecord[], random: Random): readonly RawRecord[] {
@@ -74,7 +34,7 @@ function inOrder(records: readonly RawRecord[], random: Random): readonly RawRec
   while (waiting.length > 0) {
     const priority = Math.min(...waiting.map((record) => record.priority));
     const equals = waiting.filter((record) => record.priority === priority);
-    // Those without weight still get their small chance.
+    // A record with weight 0 keeps a small chance.
     const shares = equals.map(({ weight }) => weight * equals.length + 1);
     let ticket = random.below(shares.reduce((sum, share) => sum + share, 0));
     const chosen = equals.find((_, i) => {
@@ -88,16 +48,16 @@ function inOrder(records: readonly RawRecord[], random: Random): readonly RawRec
 }
 
 export interface FoundEndpoints {
-  /** Those with TLS come first. */
+  /** TLS endpoints come first. */
   readonly endpoints: readonly string[];
-  /** Why a look-up gave nothing. */
+  /** The errors of the lookups that failed. */
   readonly errors: readonly string[];
 }
 
 /**
  * Endpoints of the cluster that the domain announces for clients: `_etcd-client-ssl._tcp`, then
  * `_etcd-client._tcp`.
- * @param options.suffix - goes behind the service's name with a dash; "" for none.
+ * @param options.suffix - appended to the service name with a dash; "" for none.
  */
 export async function findEndpoints(
   domain: string,

@@ -1,4 +1,5 @@
 /** Addresses of host names, looked up apart from dialling. */
 export { AddressBook } from "./address-book.ts";
 export { listedNamesOfAddress, queryNamesOfAddress } from "./names-of-address.ts";
+export { lookUpSrv, type SrvLookupOptions } from "./srv-lookup.ts";
 export { namesBeyondHostsFile, type ResolveName, systemNames } from "./system-names.ts";

@@ -5,7 +5,12 @@ import { test } from "node:test";
 import { FakeTime, NameServer, realTimers, settled } from "@kvorum/base/testing";
 import { AddressBook } from "./address-book.ts";
 import { LOOKUP_DEADLINE_MS, MAX_REMEMBERED_NAMES, REMEMBERED_AFTER_MS } from "./limits.ts";
-import { candidateNames, hostsAddresses, hostsNames, parseSearchRules } from "./resolver-files.ts";
+import {
+  candidateNames,
+  hostsAddresses,
+  hostsNames,
+  parseResolverConfig,
+} from "./resolver-files.ts";
 import {
   beyondHostsFile,
   type NameSources,
@@ -20,7 +25,7 @@ options ndots:5 timeout:1
 `;
 
 test("candidateNames() puts short names into the search domains first", () => {
-  const rules = parseSearchRules(KUBERNETES);
+  const rules = parseResolverConfig(KUBERNETES);
   assert.deepEqual(candidateNames("etcd-0.etcd", rules), [
     "etcd-0.etcd.default.svc.cluster.local",
     "etcd-0.etcd.svc.cluster.local",
@@ -28,10 +33,10 @@ test("candidateNames() puts short names into the search domains first", () => {
     "etcd-0.etcd",
   ]);
   assert.deepEqual(candidateNames("etcd-0.etcd.", rules), ["etcd-0.etcd"]);
-  const plain = parseSearchRules("domain example.org.\nnameserver 192.0.2.1");
+  const plain = parseResolverConfig("domain example.org.\nnameserver 192.0.2.1");
   assert.deepEqual(candidateNames("db1", plain), ["db1.example.org", "db1"]);
   assert.deepEqual(candidateNames("db1.lan", plain), ["db1.lan", "db1.lan.example.org"]);
-  assert.deepEqual(candidateNames("db1", parseSearchRules("")), ["db1"]);
+  assert.deepEqual(candidateNames("db1", parseResolverConfig("")), ["db1"]);
 });
 
 test("hostsAddresses() finds all lines of a name, whatever its case", () => {

@@ -1,46 +1,55 @@
-/** What the machine's files say of names: hosts(5) and resolv.conf(5). */
+/** Parsers for hosts(5) and resolv.conf(5). */
 
-export interface SearchRules {
-  /** Domains that are put behind a short name, in their order. */
+export interface ResolverConfig {
+  /** The search list: domains that are appended to a relative name, in order. */
   readonly domains: readonly string[];
-  /** A name with fewer dots is first looked for in the domains. */
+  /** `ndots`: a name with fewer dots is tried in the search domains first. */
   readonly minDots: number;
+  /** How long to wait for one name server. */
+  readonly timeoutSeconds: number;
+  /** How many times to query each name server. */
+  readonly attempts: number;
 }
 
-const DEFAULT_MIN_DOTS = 1;
-/** As in the C library. */
-const MAX_MIN_DOTS = 15;
-
-export function parseSearchRules(text: string): SearchRules {
+/** Defaults and limits are those of the C library. */
+export function parseResolverConfig(text: string): ResolverConfig {
   let domains: readonly string[] = [];
-  let minDots = DEFAULT_MIN_DOTS;
+  const options = new Map<string, number>();
   for (const line of text.split(/\r?\n/)) {
     const [keyword, ...words] = line
       .replace(/[#;].*$/, "")
       .trim()
       .split(/\s+/);
-    // The last line of either kind counts.
+    // The last `search` or `domain` line takes precedence.
     if (keyword === "search") domains = words;
     else if (keyword === "domain") domains = words.slice(0, 1);
     else if (keyword === "options") {
       for (const word of words) {
-        const dots = /^ndots:(\d+)$/.exec(word);
-        if (dots !== null) minDots = Math.min(Number(dots[1]), MAX_MIN_DOTS);
+        const option = /^(\w+):(\d+)$/.exec(word);
+        if (option !== null) options.set(option[1]!, Number(option[2]));
       }
     }
   }
-  return { domains: domains.map(withoutLastDot).filter((domain) => domain !== ""), minDots };
+  return {
+    domains: domains.map(withoutLastDot).filter((domain) => domain !== ""),
+    minDots: Math.min(options.get("ndots") ?? 1, 15),
+    timeoutSeconds: Math.min(Math.max(options.get("timeout") ?? 5, 1), 30),
+    attempts: Math.min(Math.max(options.get("attempts") ?? 2, 1), 5),
+  };
 }
 
-/** The full names that a name may stand for, in the order in which they are asked for. */
-export function candidateNames(name: string, { domains, minDots }: SearchRules): readonly string[] {
+/** The fully qualified names to query for `name`, in order. */
+export function candidateNames(
+  name: string,
+  { domains, minDots }: ResolverConfig,
+): readonly string[] {
   if (name.endsWith(".")) return [withoutLastDot(name)];
   const found = domains.map((domain) => `${name}.${domain}`);
   const dots = name.split(".").length - 1;
   return dots >= minDots ? [name, ...found] : [...found, name];
 }
 
-/** The addresses that the hosts file gives to a name. */
+/** The addresses that a hosts file lists for a name. */
 export function hostsAddresses(text: string, name: string): readonly string[] {
   const wanted = withoutLastDot(name).toLowerCase();
   const addresses: string[] = [];
@@ -52,7 +61,7 @@ export function hostsAddresses(text: string, name: string): readonly string[] {
   return addresses;
 }
 
-/** The names that the hosts file gives to an address, on all its lines. */
+/** The names that a hosts file lists for an address, from all matching lines. */
 export function hostsNames(text: string, address: string): readonly string[] {
   const wanted = canonicalAddress(address);
   return text.split(/\r?\n/).flatMap((line) => {

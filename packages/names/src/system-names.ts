@@ -13,7 +13,7 @@ import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import type { TimerHandle, Timers } from "@kvorum/base";
 import { OTHER_FAMILY_MS, QUERY_TIMEOUT_MS, QUERY_TRIES } from "./limits.ts";
-import { candidateNames, hostsAddresses, parseSearchRules } from "./resolver-files.ts";
+import { candidateNames, hostsAddresses, parseResolverConfig } from "./resolver-files.ts";
 
 /**
  * Gives at least one address, the best first; rejects where there is none. May take as long as the
@@ -22,6 +22,7 @@ import { candidateNames, hostsAddresses, parseSearchRules } from "./resolver-fil
 export type ResolveName = (name: string, signal: AbortSignal) => Promise<readonly string[]>;
 
 export const HOSTS_FILE = "/etc/hosts";
+export const RESOLV_CONF = "/etc/resolv.conf";
 
 /** What is asked, in this order. Each may reject; an empty list is "not known". */
 export interface NameSources {
@@ -46,7 +47,7 @@ export function nameResolver(sources: NameSources): ResolveName {
     if (isIP(name) !== 0) return [name];
     const inFile = hostsAddresses(sources.readFile(HOSTS_FILE) ?? "", name);
     if (inFile.length > 0) return inFile;
-    const rules = parseSearchRules(sources.readFile("/etc/resolv.conf") ?? "");
+    const rules = parseResolverConfig(sources.readFile(RESOLV_CONF) ?? "");
     let trouble: unknown = null;
     for (const fullName of candidateNames(name, rules)) {
       try {
@@ -156,12 +157,12 @@ const troubles: { readonly [code: string]: string } = {
   EREFUSED: "server misbehaving",
 };
 
-function queryFailure(error: unknown): Error {
+export function queryFailure(error: unknown): Error {
   const { code = "", message } = error as NodeJS.ErrnoException;
   return new Error(troubles[code] ?? message, { cause: error });
 }
 
-function isUnknownName(error: unknown): boolean {
+export function isUnknownName(error: unknown): boolean {
   const { code } = error as NodeJS.ErrnoException;
   return code === "ENOTFOUND" || code === "ENODATA";
 }

@@ -5,7 +5,7 @@ import { isIP } from "node:net";
 
 /**
  * What to say of a name: its addresses, that there is no such name (an empty list), or nothing
- * (null). Asked once for each family of addresses.
+ * (null). Asked once for each family of addresses. For an SRV query, the entries are `host:port`.
  */
 export type NameScript = (
   name: string,
@@ -14,6 +14,7 @@ export type NameScript = (
 const HEADER_BYTES = 12;
 const TYPE_A = 1;
 const TYPE_AAAA = 28;
+const TYPE_SRV = 33;
 const NO_SUCH_NAME = 3;
 
 export class NameServer {
@@ -67,7 +68,7 @@ export class NameServer {
     const addresses = await this.script(name);
     if (addresses === null || this.#isClosed) return;
     const records = addresses
-      .filter((address) => type === (isIP(address) === 6 ? TYPE_AAAA : TYPE_A))
+      .filter((address) => type === TYPE_SRV || type === (isIP(address) === 6 ? TYPE_AAAA : TYPE_A))
       .map((address) => addressRecord(address, type));
     const header = Buffer.alloc(HEADER_BYTES);
     message.copy(header, 0, 0, 2);
@@ -80,7 +81,7 @@ export class NameServer {
 }
 
 function addressRecord(address: string, type: number): Buffer {
-  const data = type === TYPE_A ? Buffer.from(address.split(".").map(Number)) : ipv6Bytes(address);
+  const data = recordData(address, type);
   const record = Buffer.alloc(12);
   // The name is that of the question.
   record.writeUInt16BE(0xc000 | HEADER_BYTES, 0);
@@ -88,6 +89,19 @@ function addressRecord(address: string, type: number): Buffer {
   record.writeUInt16BE(1, 4);
   record.writeUInt16BE(data.length, 10);
   return Buffer.concat([record, data]);
+}
+
+function recordData(entry: string, type: number): Buffer {
+  if (type === TYPE_A) return Buffer.from(entry.split(".").map(Number));
+  if (type === TYPE_AAAA) return ipv6Bytes(entry);
+  const [host, port] = entry.split(":");
+  // Priority and weight are 0.
+  const fields = Buffer.alloc(6);
+  fields.writeUInt16BE(Number(port), 4);
+  const labels = [...host!.split("."), ""].map(
+    (label) => String.fromCharCode(label.length) + label,
+  );
+  return Buffer.concat([fields, Buffer.from(labels.join(""), "latin1")]);
 }
 
 function ipv6Bytes(address: string): Buffer {

@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
-import { Resolver } from "node:dns/promises";
 import { test } from "node:test";
-import { type ResolveSrv, srvResolver } from "@kvorum/client";
+import { type ResolveSrv, resolveSrv as resolveSrvWith } from "@kvorum/client";
 import type { DiscoveryPorts, ServerConfig } from "@kvorum/server";
 import { freePorts, skipWithout } from "@kvorum/testkit";
 import { membersByDns, peerUrlsByDns } from "./dns-members.ts";
@@ -109,12 +108,8 @@ test("a real name server's records are taken in the order of their priority", {
     ...[`${record},late.test,2380,20`, `${record},first.test,2380,10`],
   ]);
   try {
-    const resolver = new Resolver({ timeout: 500, tries: 20 });
-    resolver.setServers([`127.0.0.1:${port}`]);
-    const resolveSrv = srvResolver(
-      (name) => resolver.resolveSrv(name),
-      () => resolver.getServers(),
-    );
+    const resolveSrv: ResolveSrv = (name) =>
+      resolveSrvWith(name, { resolvConf: "", servers: [`127.0.0.1:${port}`] });
     const first = async (): Promise<Awaited<ReturnType<ResolveSrv>>> => {
       for (;;) {
         try {
