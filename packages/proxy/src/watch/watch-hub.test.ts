@@ -2,7 +2,13 @@ import assert from "node:assert/strict";
 import { createServer } from "node:net";
 import { test } from "node:test";
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
-import { type Watch, WatchConnection, type WatchResponse } from "@kvorum/client";
+import {
+  Client,
+  grpcConnector,
+  type Watch,
+  WatchConnection,
+  type WatchResponse,
+} from "@kvorum/client";
 import { GrpcRoutes, Http2Server, type StreamCall } from "@kvorum/http2";
 import { errorTable, GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import { connect, startProxy } from "../testing/running-proxy.ts";
@@ -17,6 +23,9 @@ class Cluster {
   isOverloaded = false;
   readonly reads: string[] = [];
   createdCount = 0;
+  /** If set, watches with any other token are rejected. */
+  validToken: string | null = null;
+  readonly startRevisions: number[] = [];
   readonly #streams = new Set<StreamCall>();
   readonly #http2: Http2Server;
   readonly #listener = createServer((socket) => this.#http2.accept(socket, null));
@@ -32,10 +41,22 @@ class Cluster {
       else if (this.isPermitted) call.respond(pb.encodeRangeResponse({ header }));
       else call.fail(status, text);
     });
+    routes.unary("/etcdserverpb.Auth/Authenticate", (_message, call) => {
+      call.respond(pb.encodeAuthenticateResponse({ header, token: this.validToken ?? "" }));
+    });
     routes.bidiStream("/etcdserverpb.Watch/Watch", (call) => {
       this.#streams.add(call);
+      call.onCancel(() => this.#streams.delete(call));
       call.onMessage((message) => {
-        if (pb.decodeWatchRequest(message).createRequest === null) return;
+        const { createRequest } = pb.decodeWatchRequest(message);
+        if (createRequest === null) return;
+        if (this.validToken !== null && call.metadata("token") !== this.validToken) {
+          const cancelReason = `rpc error: code = Unauthenticated desc = ${errorTable.InvalidAuthToken.text}`;
+          const rejection = { header, watchId: -1n, created: true, canceled: true, cancelReason };
+          call.send(pb.encodeWatchResponse(rejection));
+          return;
+        }
+        this.startRevisions.push(createRequest.startRevision);
         this.createdCount++;
         call.send(pb.encodeWatchResponse({ header, created: true }));
       });
@@ -52,6 +73,13 @@ class Cluster {
     const events = [{ kv: { key: utf8ToBytes("n/key"), modRevision } }];
     const response = pb.encodeWatchResponse({ header: { revision: modRevision }, events });
     for (const stream of this.#streams) stream.send(response);
+  }
+
+  /** Breaks all watch streams and invalidates the token, like a restart of the member. */
+  restart(validToken: string): void {
+    this.validToken = validToken;
+    for (const stream of this.#streams) stream.fail(GrpcStatus.Unavailable, "stopped");
+    this.#streams.clear();
   }
 
   async close(): Promise<void> {
@@ -129,6 +157,38 @@ test("watchers whose check got no answer share watches that the cluster checks",
     for (const watch of many) assert.equal((await watch.next()).value?.created, true);
     assert.ok(cluster.createdCount < 10, `${cluster.createdCount} watches of the cluster`);
     assert.deepEqual([proxy.hub.watchersCount, proxy.hub.upstreamCount], [101, 1]);
+  } finally {
+    connection.close();
+    client.close();
+    await close();
+    await cluster.close();
+  }
+});
+
+test("a watch resumes with a new token after the member restarts", async () => {
+  const cluster = new Cluster();
+  cluster.validToken = "first";
+  const { port, close } = await startProxy([await cluster.listen()]);
+  const client = new Client({
+    endpoints: [`127.0.0.1:${port}`],
+    connect: grpcConnector({ tls: null }),
+    credentials: { kind: "password", name: "root", password: "pw" },
+  });
+  const connection = new WatchConnection(client, { requireLeader: false, yieldsCreation: true });
+  try {
+    await client.logIn({ timeoutMs: null });
+    const watch = connection.watch({ key })[Symbol.asyncIterator]();
+    const next = async (): Promise<WatchResponse> => (await watch.next()).value as WatchResponse;
+    assert.equal((await next()).created, true);
+    cluster.put(6);
+    assert.equal((await next()).events.length, 1);
+
+    cluster.restart("second");
+    const resumed = await next();
+    assert.deepEqual([resumed.created, resumed.canceled], [true, false]);
+    assert.deepEqual(cluster.startRevisions, [0, 7]);
+    cluster.put(7);
+    assert.equal((await next()).events[0]!.kv!.modRevision, 7);
   } finally {
     connection.close();
     client.close();

@@ -5,7 +5,7 @@
 
 import { ClientError } from "@kvorum/client";
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
-import { etcdserverpb as pb } from "@kvorum/proto";
+import { errorTable, GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import { needsLeader, tokenOf } from "../grpc/upstream.ts";
 import { MAX_HELD_RESPONSES, MAX_WATCHES_PER_STREAM } from "../limits.ts";
 import { type EventView, encodeWatchId } from "./event-view.ts";
@@ -19,6 +19,9 @@ export function registerWatch(routes: GrpcRoutes, hub: WatchHub): void {
 /** A progress answer that holds for all watches of a stream. */
 const ALL_WATCHES = -1n;
 const INVALID_WATCH = -1n;
+
+/** Reasons for which a member rejects a watch that it would accept with a new token. */
+const staleTokenReasons = [errorTable.InvalidAuthToken.text, errorTable.AuthOldRevision.text];
 
 class WatchStream {
   readonly caller: WatchCaller;
@@ -81,6 +84,19 @@ class WatchStream {
     if (!this.#call.isOpen) return;
     if (error instanceof ClientError) this.#call.fail(error.status, error.description);
     else throw error;
+  }
+
+  /**
+   * Fails the stream with a retryable status. Only the client can get a new token, and it resumes its
+   * watches after a broken stream but not after a cancellation.
+   */
+  requireNewToken(): void {
+    this.#leaveAll();
+    if (!this.#call.isOpen) return;
+    this.#call.fail(
+      GrpcStatus.Unavailable,
+      "grpc-proxy: the auth token of this stream has expired",
+    );
   }
 
   /** A watcher is as far as the header says, or an old member says so. */
@@ -252,6 +268,11 @@ class ProxyWatcher implements HubWatcher {
   }
 
   canceled(response: pb.WatchResponse): void {
+    // The upstream watch could not be re-created, for example after the member restarted.
+    if (this.#isCreated && staleTokenReasons.some((text) => response.cancelReason.endsWith(text))) {
+      this.#stream.requireNewToken();
+      return;
+    }
     this.leave();
     this.#stream.remove(this);
     // A watch that never came to be has no number, and clients look for none.
