@@ -16,8 +16,9 @@ import type { Clock, Random, Timers } from "@kvorum/base";
 import { DecodeError, errorTable, GrpcStatus, type Init } from "@kvorum/proto";
 import { ask, askWithChoice, type Send } from "./ask.ts";
 import { CallFailure, type CallMetadata, type ChannelStream, type Connect } from "./channel.ts";
+import { connectionError } from "./connection-error.ts";
 import { addressText, type Endpoint, parseEndpoint } from "./endpoint.ts";
-import { EndpointPool, type PickedChannel } from "./endpoint-pool.ts";
+import { type ConnectionChange, EndpointPool, type PickedChannel } from "./endpoint-pool.ts";
 import {
   ClientError,
   canceledError,
@@ -33,6 +34,7 @@ import {
   MAX_READ_ATTEMPTS,
   READ_RETRY_PAUSE_MS,
 } from "./limits.ts";
+import { LivenessProbe } from "./liveness-probe.ts";
 import { auth, type Method } from "./methods.ts";
 import { pause } from "./pause.ts";
 import { type GivenUp, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
@@ -46,11 +48,13 @@ export type Credentials =
   | { readonly kind: "password"; readonly name: string; readonly password: string }
   | { readonly kind: "token"; readonly token: string };
 
-/** One attempt of a call that failed, for logs. */
+/** One failed attempt of a call. The client may still retry the call. */
 export interface FailedAttempt {
+  /** The gRPC method, such as `/etcdserverpb.KV/Put`. */
   readonly path: string;
-  /** Counts from zero. */
+  /** The number of the attempt, starting at 0. */
   readonly attempt: number;
+  /** Why the attempt failed. */
   readonly error: ClientError;
   /** The endpoint and the local address of the connection; null if there was none. */
   readonly peer: { readonly address: string; readonly localAddress: string } | null;
@@ -65,6 +69,9 @@ export interface ClientOptions {
   readonly callTimeoutMs?: number | null;
   readonly maxRequestBytes?: number;
   readonly onFailedAttempt?: (failed: FailedAttempt) => void;
+  readonly onConnectionChange?: ((change: ConnectionChange) => void) | undefined;
+  /** Probes idle connections, so that watches leave a frozen member within seconds. Default false. */
+  readonly probesLiveness?: boolean;
   readonly clock?: Clock;
   readonly timers?: Timers;
   readonly random?: Random;
@@ -89,6 +96,8 @@ interface AttemptOptions extends CallOptions {
 export interface StreamOptions extends CallOptions {
   /** Bounds only the wait for a connection, where `timeoutMs` bounds the whole stream. */
   readonly connectTimeoutMs?: number | null;
+  /** The caller reopens the stream after Unavailable, so it may be moved off an unresponsive member. */
+  readonly isResumable?: boolean;
 }
 
 export interface ClientStream<Request, Response> extends AsyncIterable<Response> {
@@ -123,6 +132,7 @@ export class Client {
   readonly #onFailedAttempt: (failed: FailedAttempt) => void;
   readonly #closing = new AbortController();
   readonly #login: SharedLogin;
+  readonly #liveness: LivenessProbe | null;
   #token: string | null;
 
   /**
@@ -155,7 +165,11 @@ export class Client {
       clock: this.clock,
       timers: this.timers,
       random: options.random ?? systemRandom,
+      onChange: options.onConnectionChange,
     });
+    this.#liveness = options.probesLiveness
+      ? new LivenessProbe(this.#pool, this.timers, this.closing)
+      : null;
     this.#login = new SharedLogin({
       logIn: (signal) => this.#authenticate(signal),
       timers: this.timers,
@@ -233,7 +247,13 @@ export class Client {
       metadata: this.#metadata(options),
       timeoutMs: this.#remaining(deadlineMs),
     });
+    let isAbandoned = false;
+    const abandon = (): void => {
+      isAbandoned = true;
+      stream.cancel();
+    };
     return new TypedStream(stream, method, {
+      onCancel: options.isResumable ? this.#liveness?.guard(picked.channel, abandon) : undefined,
       signal: options.signal ?? null,
       call: (path, request, timeoutMs) =>
         picked.channel.unary(path, request, {
@@ -242,7 +262,8 @@ export class Client {
           signal: options.signal ?? null,
         }),
       classify: (failure) => {
-        const error = this.#classify(failure, deadlineMs, options.signal);
+        if (isAbandoned) return unresponsive(picked.endpoint);
+        const error = this.#classify(failure, deadlineMs, options.signal, picked.endpoint);
         if (error.status === GrpcStatus.DeadlineExceeded) this.#pool.keepsSilent(since);
         return error;
       },
@@ -359,8 +380,9 @@ export class Client {
             : ask(this.#pool, picked.channel, send)),
         );
       } catch (failure) {
-        error = this.#classify(failure, deadlineMs, options.signal);
+        error = this.#classify(failure, deadlineMs, options.signal, picked?.endpoint);
       }
+      if (picked !== null) this.#liveness?.recheck(picked.channel);
       this.#report(method.path, attempt, picked, error);
       if (
         picked === null ||
@@ -410,10 +432,12 @@ export class Client {
 
   /** For a call that ended before it had a connection. */
   #unsentError(why: GivenUp): ClientError {
-    if (why === "canceled") return canceledError(false);
+    const cause = this.#pool.connectionError();
+    if (why === "canceled") return canceledError(false, cause);
     const { lastFailure } = this.#pool;
     return deadlineError({
       isSent: false,
+      cause,
       reason:
         lastFailure === ""
           ? "context deadline exceeded while waiting for connections to become ready"
@@ -445,6 +469,7 @@ export class Client {
     failure: unknown,
     deadlineMs: number | null,
     signal: AbortSignal | undefined,
+    endpoint: Endpoint | undefined,
   ): ClientError {
     if (failure instanceof ClientError) return failure;
     if (failure instanceof DecodeError) {
@@ -463,13 +488,19 @@ export class Client {
         : deadlineError({ isSent, reason: errorTable.ContextDeadlineExceeded.text });
     }
     if (failure.status === GrpcStatus.DeadlineExceeded && deadlineMs !== null) {
-      return deadlineError({ isSent: failure.isSent, reason: failure.message });
+      const cause = endpoint && connectionError("no response from", endpoint);
+      return deadlineError({ isSent: failure.isSent, reason: failure.message, cause });
     }
+    // etcd's own Unavailable errors, such as "no leader", explain themselves.
+    const isNetworkFailure =
+      endpoint !== undefined &&
+      failure.status === GrpcStatus.Unavailable &&
+      !failure.message.startsWith("etcdserver: ");
     const error = errorFromStatus({
       status: failure.status,
       description: failure.message,
       isSent: failure.isSent,
-      cause: failure,
+      cause: isNetworkFailure ? connectionError("the call failed on", endpoint, failure) : failure,
     });
     // The connections end with the client, in words of their own.
     const isClosed = this.#closing.signal.aborted && error.code === "Other";
@@ -506,6 +537,7 @@ export class Client {
 }
 
 interface TypedStreamOptions {
+  readonly onCancel: (() => void) | undefined;
   readonly signal: AbortSignal | null;
   readonly call: (path: string, request: Uint8Array, timeoutMs: number) => Promise<Uint8Array>;
   readonly classify: (failure: unknown) => ClientError;
@@ -517,6 +549,7 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
   readonly #signal: AbortSignal | null;
   readonly #call: TypedStreamOptions["call"];
   readonly #classify: TypedStreamOptions["classify"];
+  readonly #onCancel: TypedStreamOptions["onCancel"];
   readonly #onAbort = () => this.#stream.cancel();
 
   constructor(
@@ -528,6 +561,7 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
     this.#method = method;
     this.#signal = options.signal;
     this.#call = options.call;
+    this.#onCancel = options.onCancel;
     this.#classify = options.classify;
     if (this.#signal?.aborted) stream.cancel();
     else this.#signal?.addEventListener("abort", this.#onAbort, { once: true });
@@ -542,6 +576,7 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
   }
 
   cancel(): void {
+    this.#onCancel?.();
     this.#signal?.removeEventListener("abort", this.#onAbort);
     this.#stream.cancel();
   }
@@ -581,6 +616,15 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
 /** A shared login also ends by a signal when it was a deadline that its last caller gave up for. */
 function endReason(signal: AbortSignal | undefined): GivenUp {
   return signal?.reason === LAST_DEADLINE ? "deadline" : "canceled";
+}
+
+function unresponsive(endpoint: Endpoint): ClientError {
+  return errorFromStatus({
+    status: GrpcStatus.Unavailable,
+    description: "the member does not respond",
+    isSent: true,
+    cause: connectionError("no response from", endpoint),
+  });
 }
 
 function tooLarge(sizeBytes: number, limitBytes: number): ClientError {

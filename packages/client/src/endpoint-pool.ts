@@ -9,7 +9,13 @@
  */
 
 import type { Clock, Random, TimerHandle, Timers } from "@kvorum/base";
+import { queueMicrotask } from "@kvorum/base/microtask";
 import type { Channel, Connect } from "./channel.ts";
+import {
+  type ConnectionError,
+  combineConnectionErrors,
+  connectionError,
+} from "./connection-error.ts";
 import type { Endpoint } from "./endpoint.ts";
 import {
   BACKOFF_JITTER,
@@ -36,6 +42,19 @@ export interface Mark {
   readonly receivedCount: number;
 }
 
+/** A change in the state of the connection to one endpoint. */
+export interface ConnectionChange {
+  /** The endpoint as it was configured, without credentials. */
+  readonly endpoint: string;
+  /**
+   * The new state. `"disconnected"`: the connection closed or could not be opened. `"unresponsive"`: it is
+   * open, but the member does not respond, so calls prefer other endpoints.
+   */
+  readonly state: "connected" | "disconnected" | "unresponsive";
+  /** The reason for the change, or null if the state is `"connected"`. */
+  readonly error: ConnectionError | null;
+}
+
 interface Slot {
   readonly endpoint: Endpoint;
   state: "idle" | "connecting" | "ready" | "pausing";
@@ -44,6 +63,8 @@ interface Slot {
   /** All that have not ended: the one above, and those that only finish their streams. */
   readonly channels: Set<Channel>;
   failures: number;
+  /** The latest state of the connection; null until the first attempt has finished. */
+  health: ConnectionChange | null;
   timer: TimerHandle | null;
   /** No longer among the endpoints. */
   isRetired: boolean;
@@ -56,6 +77,7 @@ function idleSlot(endpoint: Endpoint): Slot {
     channel: null,
     channels: new Set(),
     failures: 0,
+    health: null,
     timer: null,
     isRetired: false,
   };
@@ -83,6 +105,7 @@ export class EndpointPool {
   readonly #clock: Clock;
   readonly #timers: Timers;
   readonly #random: Random;
+  readonly #onChange: ((change: ConnectionChange) => void) | undefined;
   readonly #waiters = new Set<Waiter>();
   /** Channels that did not answer in time, and until when that counts. */
   readonly #silent = new Map<Channel, number>();
@@ -97,7 +120,9 @@ export class EndpointPool {
     clock: Clock;
     timers: Timers;
     random: Random;
+    onChange?: ((change: ConnectionChange) => void) | undefined;
   }) {
+    this.#onChange = options.onChange;
     this.#connect = options.connect;
     this.#clock = options.clock;
     this.#timers = options.timers;
@@ -105,6 +130,21 @@ export class EndpointPool {
     this.#slots = options.endpoints.map(idleSlot);
     // Start at a random endpoint, so that short-lived clients do not all use the first one.
     if (this.#slots.length > 1) this.#next = this.#random.below(this.#slots.length);
+  }
+
+  /** The number of endpoints. */
+  get size(): number {
+    return this.#slots.length;
+  }
+
+  /** Explains why no endpoint is connected; undefined if one is. */
+  connectionError(): ConnectionError | undefined {
+    if (this.#slots.some(({ channel }) => channel?.isOpen)) return undefined;
+    return combineConnectionErrors(
+      this.#slots.map(
+        ({ health, endpoint }) => health?.error ?? connectionError("still connecting to", endpoint),
+      ),
+    );
   }
 
   /** Keeps the connections to endpoints that stay; those of the others end after a while. */
@@ -165,7 +205,7 @@ export class EndpointPool {
   takeOther(than: Channel): PickedChannel | null {
     if (this.#isClosed) return null;
     this.#openMissing();
-    return this.#take((channel) => channel !== than && this.#isAnswering(channel));
+    return this.#take((channel) => channel !== than && this.isResponsive(channel));
   }
 
   mark(channel: Channel): Mark {
@@ -182,12 +222,18 @@ export class EndpointPool {
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - atMs < MIN_SILENCE_MS) return;
     this.#silent.set(channel, nowMs + SILENT_MEMBER_MS);
+    const slot = this.#slots.find((one) => one.channel === channel);
+    if (slot !== undefined) {
+      this.#setHealth(slot, "unresponsive", connectionError("no response from", slot.endpoint));
+    }
     this.#openMissing();
   }
 
   /** To be told of each answer. */
   answers(channel: Channel): void {
-    this.#silent.delete(channel);
+    if (!this.#silent.delete(channel)) return;
+    const slot = this.#slots.find((one) => one.channel === channel);
+    if (slot !== undefined) this.#setHealth(slot, "connected", null);
   }
 
   /** Ends all connections; waiting callers get "closed". */
@@ -205,10 +251,11 @@ export class EndpointPool {
   #takeReady(): PickedChannel | null {
     return this.#silent.size === 0
       ? this.#take(() => true)
-      : (this.#take((channel) => this.#isAnswering(channel)) ?? this.#take(() => true));
+      : (this.#take((channel) => this.isResponsive(channel)) ?? this.#take(() => true));
   }
 
-  #isAnswering(channel: Channel): boolean {
+  /** False for SILENT_MEMBER_MS after a call on the channel timed out without any received byte. */
+  isResponsive(channel: Channel): boolean {
     return (this.#silent.get(channel) ?? 0) <= this.#clock.monotonicMs();
   }
 
@@ -256,6 +303,7 @@ export class EndpointPool {
     slot.channel = channel;
     slot.channels.add(channel);
     slot.failures = 0;
+    this.#setHealth(slot, "connected", null);
     void channel.closed.then(() => this.#lost(slot, channel));
     for (const waiter of [...this.#waiters]) {
       const picked = this.#takeReady();
@@ -270,12 +318,27 @@ export class EndpointPool {
     if (slot.channel !== channel || this.#isClosed || slot.isRetired) return;
     slot.channel = null;
     slot.state = "idle";
+    this.#setHealth(slot, "disconnected", connectionError("lost the connection to", slot.endpoint));
     if (this.#waiters.size > 0) this.#open(slot);
+  }
+
+  #setHealth(slot: Slot, state: ConnectionChange["state"], error: ConnectionError | null): void {
+    const isChange = slot.health?.state !== state;
+    const health = { endpoint: slot.endpoint.text, state, error };
+    slot.health = health;
+    const onChange = this.#onChange;
+    // Deferred, so that a listener that throws or makes a call cannot disturb the pool.
+    if (isChange && onChange !== undefined) queueMicrotask(() => onChange(health));
   }
 
   #failed(slot: Slot, error: unknown): void {
     this.lastFailure = error instanceof Error ? error.message : String(error);
     if (this.#isClosed || slot.isRetired) return;
+    this.#setHealth(
+      slot,
+      "disconnected",
+      connectionError("cannot connect to", slot.endpoint, error),
+    );
     const pauseMs = Math.min(
       CONNECT_BACKOFF_CAP_MS,
       CONNECT_BACKOFF_FIRST_MS * CONNECT_BACKOFF_FACTOR ** slot.failures,

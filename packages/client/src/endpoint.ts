@@ -3,8 +3,14 @@
  * `unix://path` and `unixs://path` (docs/spec/etcdctl.md 4).
  */
 
-/** An endpoint that cannot be connected to because of how it is written. */
+import { shareIdentity } from "./shared-identity.ts";
+
+/** Thrown for a malformed endpoint, such as one without a port or with an unknown scheme. */
 export class EndpointError extends Error {
+  static {
+    shareIdentity(EndpointError, "EndpointError");
+  }
+
   override readonly name = "EndpointError";
 }
 

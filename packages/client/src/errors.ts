@@ -1,31 +1,43 @@
 /**
- * Failures as a caller sees them. A server's error is told by its status and text once, here;
- * everything else compares `code`. The message is what etcd's own client prints: the plain text
- * for errors that etcd defines for its clients, `rpc error: code = ... desc = ...` for the rest.
+ * Errors as callers see them. A server's status and message are mapped to a `code` once, here; all other
+ * code compares `code`. The message matches etcd's Go client: the plain text for errors that etcd defines
+ * for its clients, and `rpc error: code = ... desc = ...` for all others.
  */
 
 import { type ErrorCode, errorTable, GrpcStatus, grpcStatusName } from "@kvorum/proto";
+import { ConnectionError } from "./connection-error.ts";
+import { shareIdentity } from "./shared-identity.ts";
 
 const codesByText: ReadonlyMap<string, ErrorCode> = new Map(
   (Object.keys(errorTable) as ErrorCode[]).map((code) => [errorTable[code].text, code]),
 );
 
-/** Errors with etcd's prefix that its own client nevertheless does not know. */
+/** Errors with the `etcdserver:` prefix that etcd's Go client does not map. */
 const UNMAPPED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   "UnknownMethod",
   "LeaderTransferTimeout",
 ]);
 
+/** Identifies why a call failed: one of etcd's errors, such as `PermissionDenied`, or a client-side one. */
 export type ClientErrorCode = ErrorCode | "NoEndpoints" | "ClientClosed" | "Other";
 
+/**
+ * The error of a failed call. `message` and `code` match etcd's. After a network failure, `cause` is a
+ * `ConnectionError`, whose address and reason also appear in `toString()` and `stack`.
+ */
 export class ClientError extends Error {
+  static {
+    shareIdentity(ClientError, "ClientError");
+  }
+
   override readonly name = "ClientError";
-  /** "Other": a status and text that are no error of etcd's; see `status` and `description`. */
+  /** Why the call failed. `"Other"` is an error that etcd does not define; see `status` and `description`. */
   readonly code: ClientErrorCode;
+  /** The gRPC status code, such as 14 for Unavailable. */
   readonly status: number;
-  /** The server's text, without the wrapper that `message` may have. */
+  /** The server's message without the `rpc error:` prefix, or the reason for a timeout. */
   readonly description: string;
-  /** Whether the operation certainly did not happen or may have happened. */
+  /** Whether the operation may have been applied. It is safe to retry if it `"did not happen"`. */
   readonly outcome: "did not happen" | "may have happened";
 
   constructor(options: {
@@ -41,15 +53,30 @@ export class ClientError extends Error {
     this.status = options.status;
     this.description = options.description;
     this.outcome = options.outcome;
+    if (this.cause instanceof ConnectionError && this.stack !== undefined) {
+      // Many loggers print only the stack.
+      const { message } = this;
+      this.stack = this.stack.replace(message, () => this.#summary());
+    }
+  }
+
+  /** Returns the name and message, followed by the address and reason of a network failure. */
+  override toString(): string {
+    return `${this.name}: ${this.#summary()}`;
+  }
+
+  #summary(): string {
+    const { message, cause } = this;
+    return cause instanceof ConnectionError ? `${message} (${cause.message})` : message;
   }
 }
 
-/** As Go prints a status. */
+/** Formats a status as Go does. */
 export function statusText(status: number, description: string): string {
   return `rpc error: code = ${grpcStatusName(status)} desc = ${description}`;
 }
 
-/** The error for a status and text that came over the wire. */
+/** Creates the error for a status and message received from a server. */
 export function errorFromStatus(options: {
   status: number;
   description: string;
@@ -74,18 +101,23 @@ export function errorFromStatus(options: {
   });
 }
 
-/** The caller's own deadline passed. `reason` is what stood in the way, for logs. */
-export function deadlineError(options: { isSent: boolean; reason: string }): ClientError {
+/** Creates the error for an expired deadline. `reason` says what the call was waiting for. */
+export function deadlineError(options: {
+  isSent: boolean;
+  reason: string;
+  cause?: unknown;
+}): ClientError {
   return new ClientError({
     code: "ContextDeadlineExceeded",
     status: GrpcStatus.DeadlineExceeded,
     description: options.reason,
     message: errorTable.ContextDeadlineExceeded.text,
     outcome: options.isSent ? "may have happened" : "did not happen",
+    cause: options.cause,
   });
 }
 
-/** The client was closed before the call, or in the middle of it. */
+/** Creates the error for a client that was closed before or during the call. */
 export function closedError(isSent: boolean): ClientError {
   const description = "the client connection is closing";
   return new ClientError({
@@ -97,13 +129,14 @@ export function closedError(isSent: boolean): ClientError {
   });
 }
 
-/** The caller's own signal ended the call. */
-export function canceledError(isSent: boolean): ClientError {
+/** Creates the error for a call whose signal was aborted. */
+export function canceledError(isSent: boolean, cause?: unknown): ClientError {
   return new ClientError({
     code: "ContextCanceled",
     status: GrpcStatus.Canceled,
     description: errorTable.ContextCanceled.text,
     message: errorTable.ContextCanceled.text,
     outcome: isSent ? "may have happened" : "did not happen",
+    cause,
   });
 }

@@ -15,8 +15,10 @@ export {
   type FailedAttempt,
   type StreamOptions,
 } from "./client.ts";
+export { ConnectionError } from "./connection-error.ts";
 export { campaign, type Leadership, type ObservedLeader, observeLeaders } from "./election.ts";
 export { addressText, type Endpoint, EndpointError, parseEndpoint, usesTls } from "./endpoint.ts";
+export type { ConnectionChange } from "./endpoint-pool.ts";
 export {
   ClientError,
   type ClientErrorCode,
@@ -39,6 +41,7 @@ export { auth, cluster, kv, lease, type Method, maintenance, watchMethod } from 
 export { pause } from "./pause.ts";
 export { asClientErrors, ClientRecipeCalls, type RecipeCallsOptions } from "./recipe-calls.ts";
 export { type ReadTls, renewingConnector } from "./renewing-connector.ts";
+export { shareIdentity } from "./shared-identity.ts";
 export { allowManyListeners } from "./shared-signal.ts";
 export {
   type FoundEndpoints,

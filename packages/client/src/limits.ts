@@ -54,6 +54,15 @@ export const MIN_SILENCE_MS = 500;
 /** How long a member that did not answer in time is asked only where there is no other. */
 export const SILENT_MEMBER_MS = 10_000;
 
+/**
+ * A connection that carries a watch is checked every PROBE_TICK_MS. After PROBE_IDLE_TICKS checks without
+ * a received byte it is probed, and the member has PROBE_TIMEOUT_MS to respond. A frozen member is
+ * therefore left after at most 6 seconds, at the cost of one small request per 3 idle seconds.
+ */
+export const PROBE_TICK_MS = 1000;
+export const PROBE_IDLE_TICKS = 3;
+export const PROBE_TIMEOUT_MS = 2000;
+
 /** A call that users and roles change under is sent again at most this often. */
 export const MAX_AUTH_CHANGES_PER_CALL = 20;
 

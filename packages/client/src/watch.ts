@@ -153,6 +153,7 @@ export class WatchConnection {
     const stream = await this.#client.stream(watchMethod, {
       timeoutMs: null,
       signal,
+      isResumable: true,
       requireLeader: this.#options.requireLeader,
       ...(this.#options.token === undefined ? {} : { token: this.#options.token }),
     });
