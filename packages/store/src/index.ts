@@ -48,6 +48,15 @@ export {
 } from "./keyspace-v2/keyspace-request.ts";
 export type { KeyspaceWatch } from "./keyspace-v2/keyspace-watchers.ts";
 export { type ByteText, cleanPath } from "./keyspace-v2/tree-node.ts";
+export { checkRange } from "./kv/range.ts";
+export type { RangeChunk, RangeStream } from "./kv/range-stream.ts";
+export {
+  checkDeleteRange,
+  checkPut,
+  checkTxn,
+  isReadOnlyTxn,
+  isSerializableTxn,
+} from "./kv/txn-check.ts";
 export {
   CHECKPOINTS_PER_ENTRY,
   EXPIRED_PER_PICK_UP,
@@ -106,15 +115,6 @@ export {
 } from "./membership/snapshot-tree.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
 export type { MvccCounters } from "./mvcc/mvcc-store.ts";
-export { checkRange } from "./mvcc/range.ts";
-export type { RangeChunk, RangeStream } from "./mvcc/range-stream.ts";
-export {
-  checkDeleteRange,
-  checkPut,
-  checkTxn,
-  isReadOnlyTxn,
-  isSerializableTxn,
-} from "./mvcc/txn-check.ts";
 export { PIECE_BYTES, type ReadSizes } from "./read-limits.ts";
 export { LargeRange, type LargeRangeSink } from "./reads/large-range.ts";
 export type { RecordForm, RecordList, RecordSource } from "./reads/record-list.ts";

@@ -7,8 +7,8 @@ import { EMPTY_BYTES } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
 import type { Answer } from "../answer.ts";
 import type { Caller } from "../log-entry/entry-parser.ts";
-import { slicedSort } from "../reads/sliced-sort.ts";
 import type { LeaseCommands } from "../seams.ts";
+import { slicedSort } from "../sliced-sort.ts";
 import {
   type BegunTxn,
   beginTxn,

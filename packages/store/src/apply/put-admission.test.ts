@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DecodeError, etcdserverpb, type Init } from "@kvorum/proto";
-import { checkPut } from "../mvcc/txn-check.ts";
+import { checkPut } from "../kv/txn-check.ts";
 import { bytes } from "../testing/store-harness.ts";
 import { PutAdmission } from "./put-admission.ts";
 import { putCost } from "./quota.ts";

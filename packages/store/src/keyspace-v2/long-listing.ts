@@ -3,7 +3,7 @@
  * as `eventJson` makes of a `get`, in pieces.
  */
 
-import { slicedSort } from "../reads/sliced-sort.ts";
+import { slicedSort } from "../sliced-sort.ts";
 import type { ListingOptions, NodeView } from "./keyspace-event.ts";
 import { directoryJson, type JsonOptions, nodeJson } from "./keyspace-json.ts";
 import {

@@ -3,7 +3,7 @@
  * changes nothing of it.
  */
 
-import { slicedSort } from "../reads/sliced-sort.ts";
+import { slicedSort } from "../sliced-sort.ts";
 import { LIST_STEP_ROWS } from "./lease-limits.ts";
 import type { LeaseRows } from "./lease-table.ts";
 

@@ -9,18 +9,18 @@
 
 import { assert } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { FoundRevision } from "../mvcc/found-revision.ts";
-import type { KeyRange } from "../mvcc/key-index.ts";
-import { keyBehind, requestedRange } from "../mvcc/key-range.ts";
-import type { MvccStore } from "../mvcc/mvcc-store.ts";
+import { FoundRevision } from "../kv/found-revision.ts";
 import {
   hasDefaultOrder,
   hasFilter,
   hasKeyOrder,
   keepsLease,
   type RangeReader,
-} from "../mvcc/range.ts";
-import type { RangeStreamParts } from "../mvcc/range-stream.ts";
+} from "../kv/range.ts";
+import type { RangeStreamParts } from "../kv/range-stream.ts";
+import type { KeyRange } from "../mvcc/key-index.ts";
+import { keyBehind, requestedRange } from "../mvcc/key-range.ts";
+import type { MvccStore } from "../mvcc/mvcc-store.ts";
 import {
   INDEX_RECORD_BYTES,
   LISTED_BYTES,

@@ -11,8 +11,8 @@ import { int64Size } from "@kvorum/proto";
 import { RecordFields, RecordReader, recordSize, writeRecordAt } from "../mvcc/record.ts";
 import { writeCounter } from "../mvcc/varint.ts";
 import { KEPT_VALUES_BYTES, MEASURE_SLICE_RECORDS } from "../read-limits.ts";
+import { slicedSort } from "../sliced-sort.ts";
 import type { RecordCopies, RecordForm, RecordList, RecordSource } from "./record-list.ts";
-import { slicedSort } from "./sliced-sort.ts";
 
 /** Tag of RangeResponse.kvs. */
 const KVS = 0x12;

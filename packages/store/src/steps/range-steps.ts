@@ -6,18 +6,18 @@
 
 import { compareBytes, concatBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { FoundRevision } from "../mvcc/found-revision.ts";
-import type { KeyRange } from "../mvcc/key-index.ts";
-import { keyBehind, requestedRange } from "../mvcc/key-range.ts";
-import type { MvccStore } from "../mvcc/mvcc-store.ts";
+import { FoundRevision } from "../kv/found-revision.ts";
 import {
   FoundKeys,
   hasDefaultOrder,
   hasFilter,
   hasKeyOrder,
   type RangeReader,
-} from "../mvcc/range.ts";
-import { slicedSort } from "../reads/sliced-sort.ts";
+} from "../kv/range.ts";
+import type { KeyRange } from "../mvcc/key-index.ts";
+import { keyBehind, requestedRange } from "../mvcc/key-range.ts";
+import type { MvccStore } from "../mvcc/mvcc-store.ts";
+import { slicedSort } from "../sliced-sort.ts";
 
 type RangeRequest = etcdserverpb.RangeRequest;
 const { SortOrder, SortTarget } = etcdserverpb;

@@ -12,7 +12,7 @@ import {
   operationHeader,
   responsePrefix,
   type TxnPath,
-} from "../mvcc/txn.ts";
+} from "../kv/txn.ts";
 import { OUTLINE_GAPS } from "../read-limits.ts";
 import { evaluate, execute, isLongRange, type TxnStepsParts } from "./txn-steps.ts";
 

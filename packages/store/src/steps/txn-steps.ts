@@ -6,10 +6,8 @@
 
 import { compareBytes, concatBytes, EMPTY_BYTES } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { FoundRevision } from "../mvcc/found-revision.ts";
-import { keyBehind, requestedRange } from "../mvcc/key-range.ts";
-import type { MvccStore } from "../mvcc/mvcc-store.ts";
-import type { RangeReader } from "../mvcc/range.ts";
+import { FoundRevision } from "../kv/found-revision.ts";
+import type { RangeReader } from "../kv/range.ts";
 import {
   addResponse,
   beginTxnBody,
@@ -25,7 +23,9 @@ import {
   resultHolds,
   type TxnPath,
   type TxnRunner,
-} from "../mvcc/txn.ts";
+} from "../kv/txn.ts";
+import { keyBehind, requestedRange } from "../mvcc/key-range.ts";
+import type { MvccStore } from "../mvcc/mvcc-store.ts";
 import { joinInSteps, readRangeInSteps } from "./range-steps.ts";
 
 type TxnRequest = etcdserverpb.TxnRequest;

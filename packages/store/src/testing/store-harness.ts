@@ -8,8 +8,8 @@ import { etcdserverpb, type Init, type mvccpb, raftpb } from "@kvorum/proto";
 import type { ApplyOutcome } from "../answer.ts";
 import type { Backend } from "../backend-port.ts";
 import { finishSteps as finish } from "../finish-steps.ts";
-import { checkRange } from "../mvcc/range.ts";
-import { checkTxn } from "../mvcc/txn-check.ts";
+import { checkRange } from "../kv/range.ts";
+import { checkTxn } from "../kv/txn-check.ts";
 import { Store, type StoreOptions } from "../store.ts";
 import { MemoryBackend } from "./memory-backend.ts";
 

@@ -7,10 +7,10 @@
 import { concatBytes } from "@kvorum/base";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { finishSteps } from "../finish-steps.ts";
-import type { KeyRange } from "./key-index.ts";
-import { keyBehind, requestedRange } from "./key-range.ts";
-import { STREAM_CHUNK_BYTES, STREAM_FIRST_CHUNK_KEYS } from "./limits.ts";
-import type { MvccStore } from "./mvcc-store.ts";
+import type { KeyRange } from "../mvcc/key-index.ts";
+import { keyBehind, requestedRange } from "../mvcc/key-range.ts";
+import { STREAM_CHUNK_BYTES, STREAM_FIRST_CHUNK_KEYS } from "../mvcc/limits.ts";
+import type { MvccStore } from "../mvcc/mvcc-store.ts";
 import { hasDefaultOrder, hasFilter, type RangeReader } from "./range.ts";
 
 /** One chunk: a RangeResponse without header. */

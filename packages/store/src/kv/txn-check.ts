@@ -8,8 +8,8 @@
 
 import { bytesToLatin1 } from "@kvorum/base";
 import { type etcdserverpb, RequestError } from "@kvorum/proto";
-import { type Interval, IntervalList } from "./interval-list.ts";
-import { isOpenEnd } from "./key-range.ts";
+import { type Interval, IntervalList } from "../mvcc/interval-list.ts";
+import { isOpenEnd } from "../mvcc/key-range.ts";
 import { checkRange } from "./range.ts";
 
 type TxnRequest = etcdserverpb.TxnRequest;

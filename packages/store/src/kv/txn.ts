@@ -11,11 +11,11 @@
 
 import { compareBytes, concatBytes, EMPTY_BYTES } from "@kvorum/base";
 import { etcdserverpb, int64Size, RequestError } from "@kvorum/proto";
-import { requestedRange } from "./key-range.ts";
-import { type MvccStore, PutFields } from "./mvcc-store.ts";
+import { requestedRange } from "../mvcc/key-range.ts";
+import { type MvccStore, PutFields } from "../mvcc/mvcc-store.ts";
+import { RecordReader } from "../mvcc/record.ts";
+import { writeCounter } from "../mvcc/varint.ts";
 import type { RangeReader } from "./range.ts";
-import { RecordReader } from "./record.ts";
-import { writeCounter } from "./varint.ts";
 
 type TxnRequest = etcdserverpb.TxnRequest;
 type RequestOp = etcdserverpb.RequestOp;

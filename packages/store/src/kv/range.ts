@@ -9,13 +9,13 @@
 
 import { compareBytes } from "@kvorum/base";
 import { etcdserverpb, int64Size, RequestError } from "@kvorum/proto";
+import type { KeyRange } from "../mvcc/key-index.ts";
+import { requestedRange } from "../mvcc/key-range.ts";
+import type { MvccStore } from "../mvcc/mvcc-store.ts";
+import { RecordFields } from "../mvcc/record.ts";
+import { copyBytes, writeCounter } from "../mvcc/varint.ts";
 import type { ReadSizes } from "../read-limits.ts";
 import { FoundRevision } from "./found-revision.ts";
-import type { KeyRange } from "./key-index.ts";
-import { requestedRange } from "./key-range.ts";
-import type { MvccStore } from "./mvcc-store.ts";
-import { RecordFields } from "./record.ts";
-import { copyBytes, writeCounter } from "./varint.ts";
 
 type RangeRequest = etcdserverpb.RangeRequest;
 const { SortOrder, SortTarget } = etcdserverpb;

@@ -4,8 +4,8 @@
  */
 
 import { etcdserverpb } from "@kvorum/proto";
-import type { MvccStore } from "./mvcc-store.ts";
-import { RecordReader } from "./record.ts";
+import type { MvccStore } from "../mvcc/mvcc-store.ts";
+import { RecordReader } from "../mvcc/record.ts";
 
 type RangeRequest = etcdserverpb.RangeRequest;
 const { SortTarget } = etcdserverpb;

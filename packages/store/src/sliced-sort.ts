@@ -1,6 +1,6 @@
 /** A stable sort that can be left alone between its slices: a merge sort from the bottom up. */
 
-import { SORT_SLICE_STEPS } from "../read-limits.ts";
+import { SORT_SLICE_STEPS } from "./read-limits.ts";
 
 /**
  * Sorts `items` by `compare` and returns them, in `items` itself or in another array.
