@@ -70,9 +70,10 @@ export class Scheduler {
 
   /** Returns the scheduler shared by all components that use this clock and these timers. */
   static of({ clock, timers }: EventLoop): Scheduler {
-    const byClock = shared.get(timers) ?? new WeakMap<Clock, Scheduler>();
-    const scheduler = byClock.get(clock) ?? new Scheduler({ clock, timers });
-    shared.set(timers, byClock.set(clock, scheduler));
+    const existing = shared.get(timers)?.get(clock);
+    if (existing !== undefined) return existing;
+    const scheduler = new Scheduler({ clock, timers });
+    shared.set(timers, (shared.get(timers) ?? new WeakMap()).set(clock, scheduler));
     return scheduler;
   }
 
@@ -104,7 +105,8 @@ export class Scheduler {
   run(priority: Priority, task: Task): void {
     const lane = this.#laneOf[priority];
     const sliceMs = this.#availableMs(lane);
-    if (this.#current !== null || lane.tasks.size > 0 || sliceMs < 0) this.post(priority, task);
+    const isExhausted = sliceMs <= 0 && lane.spentMs > 0;
+    if (this.#current !== null || lane.tasks.size > 0 || isExhausted) this.post(priority, task);
     else this.#runSlice(lane, sliceMs, task);
   }
 
@@ -134,30 +136,30 @@ export class Scheduler {
   /** Runs at least one step: of `only` if given, otherwise of the pending tasks, round-robin. */
   #runSlice(lane: Lane, sliceMs: number, only: Task | null): void {
     const startMs = this.#clock.monotonicMs();
-    let usedMs = 0;
-    let next = only;
+    let nowMs = startMs;
+    let hasMore = true;
     this.#chargedMs = 0;
     try {
       do {
-        const task: Task = next ?? lane.tasks.values().next().value!;
+        const task = only ?? lane.tasks.values().next().value!;
         if (only === null) lane.tasks.delete(task);
-        next = null;
         this.#current = task;
         this.#isCurrentCanceled = false;
-        if (task(startMs + sliceMs - this.#chargedMs) && !this.#isCurrentCanceled) {
-          if (only === null) lane.tasks.add(task);
-          else next = task;
+        hasMore = task(startMs + sliceMs - this.#chargedMs) && !this.#isCurrentCanceled;
+        if (only === null) {
+          if (hasMore) lane.tasks.add(task);
+          hasMore = lane.tasks.size > 0;
         }
-        usedMs = this.#clock.monotonicMs() - startMs + this.#chargedMs;
-      } while (usedMs < sliceMs && (only === null ? lane.tasks.size > 0 : next !== null));
+        nowMs = this.#clock.monotonicMs() + this.#chargedMs;
+      } while (hasMore && nowMs < startMs + sliceMs);
     } finally {
       this.#current = null;
-      lane.spentMs += usedMs;
-      this.#spentMs += usedMs;
+      lane.spentMs += nowMs - startMs;
+      this.#spentMs += nowMs - startMs;
     }
-    if (next !== null) lane.tasks.add(next);
+    if (hasMore && only !== null) lane.tasks.add(only);
     // Only a pass resets the budget. Small amounts carry over instead, which saves a timer per request.
-    if (next !== null || this.#spentMs > MIN_SHARE * this.#budgetMs) this.#arm();
+    if (hasMore || this.#spentMs > MIN_SHARE * this.#budgetMs) this.#arm();
   }
 
   #arm(): void {

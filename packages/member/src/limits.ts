@@ -1,6 +1,6 @@
 /** The limits of a member: unit, reason, and what happens at each. */
 
-import { assert } from "@kvorum/base";
+import { assert, BUDGET_MS } from "@kvorum/base";
 import { DEFAULT_TRANSPORT_LIMITS } from "@kvorum/peer";
 import { DEFAULT_MAX_MESSAGE_BYTES } from "@kvorum/raft";
 
@@ -92,15 +92,6 @@ export function flowLimits(given: Partial<FlowLimits> = {}): FlowLimits {
 
 // Turns of the event loop ----------------------------------------------------------------------
 
-/** How long entries are applied in one turn before the loop goes on, in milliseconds. */
-export const SLICE_MS = 4;
-
-/** The same for a long job that nobody else waits for: each small request waits for such a turn. */
-export const JOB_SLICE_MS = 1;
-
-/** What such a turn shrinks to while the loop has little else to do, and comes back to the job at once. */
-export const SHORT_JOB_SLICE_MS = 0.1;
-
 /** Revisions that a compaction visits in one turn of the event loop: one or two milliseconds. */
 export const COMPACTION_TURN_REVISIONS = 250;
 
@@ -130,6 +121,6 @@ assert(
   "a slow follower stops getting entries before proposals are dropped",
 );
 assert(
-  SLICE_MS + SYNC_INLINE_LIMIT_MS < MAX_HOLD_MS,
+  BUDGET_MS + SYNC_INLINE_LIMIT_MS < MAX_HOLD_MS,
   "a slice and a sync fit into one turn of the event loop",
 );

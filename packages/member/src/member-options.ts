@@ -61,8 +61,9 @@ export interface MemberSettings {
   readonly warningApplyDurationMs: number;
   /** Milliseconds that a simple token lives without use; 300,000 by default. */
   readonly authTokenTtlMs?: number;
-  /** Portions of large reads, and of long work between other events; for the simulator. */
+  /** Chunk sizes of large reads; for the simulator. */
   readonly readSizes?: Partial<ReadSizes>;
+  /** Gives the member a separate scheduler with this budget; for the simulator. */
   readonly jobSliceMs?: number;
   /** Bounds of what is on its way; for the simulator. */
   readonly flowLimits?: Partial<FlowLimits>;

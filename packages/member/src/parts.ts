@@ -4,7 +4,7 @@
  * member.ts), and outgoing snapshots, whose transport tells how a transfer ends.
  */
 
-import type { Clock } from "@kvorum/base";
+import { type Clock, Scheduler } from "@kvorum/base";
 import type { PeerTransport } from "@kvorum/peer";
 import type { RawNode } from "@kvorum/raft";
 import type { Store } from "@kvorum/store";
@@ -129,6 +129,9 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     timeoutMs: requestTimeoutMs,
   });
   const replacement = new StoreReplacement({ disk, logger, failed });
+  const { jobSliceMs } = settings;
+  const scheduler =
+    jobSliceMs === undefined ? Scheduler.of(world) : new Scheduler(world, jobSliceMs);
   const loop = new EffectLoop({
     node,
     log,
@@ -142,15 +145,14 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     proposals: waiters,
     hardState: log.hardState(),
     appliedIndex: log.firstIndex() - 1,
-    ...(settings.jobSliceMs === undefined ? {} : { sliceMs: settings.jobSliceMs }),
+    scheduler,
   });
 
   const loopHolds = new LoopHolds(metrics.loopHoldDuration, metrics.longestLoopHold);
   const jobs = new SlicedJobs({
+    scheduler,
     clock,
-    timers,
     held: (durationMs) => loopHolds.note("job", durationMs),
-    ...(settings.jobSliceMs === undefined ? {} : { sliceMs: settings.jobSliceMs }),
   });
   const files = new FileJobs();
   const checkpoints = new IndexCheckpoints({ store, jobs, failed });

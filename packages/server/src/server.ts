@@ -10,6 +10,7 @@
 
 import { readFileSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { Scheduler } from "@kvorum/base";
 import { Http2Server, type HttpCall, systemClock, systemTimers } from "@kvorum/http2";
 import { type Bootstrap, OutdatedRelease, peerServices } from "@kvorum/member";
 import { AddressBook } from "@kvorum/names";
@@ -250,6 +251,7 @@ async function serve(
           passwords,
           logger,
           timers: ports.timers,
+          scheduler: Scheduler.of(ports),
           trustsCertificates: config.clientTls.clientCertAuth,
         })
       : null;

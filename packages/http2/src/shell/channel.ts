@@ -7,7 +7,7 @@
 
 import { type LookupFunction, connect as netConnect, type Socket } from "node:net";
 import type { TLSSocket, ConnectionOptions as TlsOptions } from "node:tls";
-import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import { type Clock, Scheduler, type TimerHandle, type Timers } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import { connectTls, systemClock, systemTimers } from "@kvorum/base/system";
 import { SlabCopier, uninitialized } from "../core/byte-copy.ts";
@@ -23,7 +23,6 @@ import type { Gzip } from "../grpc/compression.ts";
 import { GrpcError } from "../grpc/error.ts";
 import type { Metadata } from "../grpc/metadata.ts";
 import { GrpcStatus } from "../grpc/status.ts";
-import { OutputPace } from "./output-pace.ts";
 import { type LinkOwner, LinkTick, SocketLink, TICK_MS } from "./socket-link.ts";
 import { zlibGzip } from "./zlib-gzip.ts";
 
@@ -114,7 +113,7 @@ export class GrpcChannel {
       clock: this.#clock,
       timers,
       pool: new BufferPool(),
-      pace: new OutputPace(timers),
+      scheduler: Scheduler.of({ clock: this.#clock, timers }),
       readBuffer: uninitialized(READ_BUFFER_BYTES),
       closeTimeoutMs: limits.closeTimeoutMs,
       flushLater: (link) => queueMicrotask(() => link.flush()),

@@ -1,61 +1,47 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Scheduler } from "@kvorum/base";
+import { ManualLoop } from "@kvorum/base/testing";
 import { FlushQueue } from "./flush-queue.ts";
 
-/** A queue whose every write takes a tenth of a millisecond, and whose later turns the test calls. */
-function createBench() {
-  let nowMs = 0;
+/** A queue in which every write takes an eighth of a millisecond. */
+function fixture() {
+  const loop = new ManualLoop();
   const written: string[] = [];
-  const turns: (() => void)[] = [];
-  const queue = new FlushQueue({
-    clock: { monotonicMs: () => nowMs, wallMs: () => nowMs },
-    timers: {
-      soon: (callback) => {
-        turns.push(callback);
-        return { cancel: () => assert.fail("canceled") };
-      },
-      after: () => assert.fail("a timer"),
-    },
-  });
-  const add = (name: string, isAnswer: boolean) => {
+  const queue = new FlushQueue(new Scheduler(loop));
+  const add = (name: string, isResponse: boolean) => {
     const flush = () => {
-      nowMs += 0.1;
+      loop.nowMs += 1 / 8;
       written.push(name);
     };
-    queue.add({ flush }, isAnswer);
+    queue.add({ flush }, isResponse);
   };
-  return { add, written, turns };
+  return { add, written, loop };
 }
 
-test("what is added in a turn is written before the next one", async () => {
-  const { add, written, turns } = createBench();
+test("output is written in the iteration in which it was added", async () => {
+  const { add, written, loop } = fixture();
   add("message", false);
-  add("answer", true);
+  add("response", true);
   assert.deepEqual(written, []);
   await null;
-  assert.deepEqual(written, ["message", "answer"]);
-  assert.equal(turns.length, 0);
+  assert.deepEqual(written, ["message", "response"]);
+  assert.ok(loop.isIdle);
 });
 
-test("messages for a thousand connections take several turns, answers wait for none", async () => {
-  const { add, written, turns } = createBench();
+test("messages for a thousand connections are time-sliced, and responses overtake them", async () => {
+  const { add, written, loop } = fixture();
   for (let i = 0; i < 1000; i++) add(`message ${i}`, false);
   await null;
-  assert.equal(written.length, 48, "written in one turn");
+  assert.equal(written.length, 32, "written in one iteration");
   add("last message", false);
-  add("answer", true);
+  add("response", true);
   await null;
-  assert.equal(written.length, 49);
-  assert.equal(written[48], "answer");
-  let turnsCount = 0;
-  for (let turn = turns.shift(); turn !== undefined; turn = turns.shift()) {
-    turn();
-    turnsCount++;
-  }
+  assert.deepEqual(written.slice(32), ["response"]);
+  assert.ok(loop.drain().every((durationMs) => durationMs <= 4));
   assert.equal(written.length, 1002);
-  assert.equal(written[49], "message 48");
+  assert.equal(written[33], "message 32");
   assert.equal(written.at(-1), "last message");
-  assert.ok(turnsCount >= 20, `${turnsCount} turns`);
   add("later", false);
   await null;
   assert.equal(written.at(-1), "later");

@@ -7,7 +7,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { PeerCertificate, TLSSocket } from "node:tls";
 import { getHeapStatistics } from "node:v8";
-import type { Clock, Timers } from "@kvorum/base";
+import { type Clock, Scheduler, type Timers } from "@kvorum/base";
 import { systemClock, systemTimers } from "@kvorum/base/system";
 import { uninitialized } from "../core/byte-copy.ts";
 import { completeLimits, type Http2Limits } from "../core/limits.ts";
@@ -21,7 +21,6 @@ import type { HttpHandler } from "../grpc/http-stream.ts";
 import type { GrpcRoutes, Peer } from "../grpc/routes.ts";
 import { ServerConnection } from "../grpc/server-connection.ts";
 import { FlushQueue } from "./flush-queue.ts";
-import { OutputPace } from "./output-pace.ts";
 import { type LinkOwner, LinkTick, SocketLink, TICK_MS } from "./socket-link.ts";
 import { zlibGzip } from "./zlib-gzip.ts";
 
@@ -65,12 +64,13 @@ export class Http2Server {
     this.#timers = options.timers ?? systemTimers;
     this.#wheel = new TimerWheel({ clock: this.#clock, timers: this.#timers });
     this.#memory = new MemoryBudget(this.limits.maxTotalMemoryBytes);
-    const flushQueue = new FlushQueue({ clock: this.#clock, timers: this.#timers });
+    const scheduler = Scheduler.of({ clock: this.#clock, timers: this.#timers });
+    const flushQueue = new FlushQueue(scheduler);
     this.#owner = {
       clock: this.#clock,
       timers: this.#timers,
       pool: new BufferPool(),
-      pace: new OutputPace(this.#timers),
+      scheduler,
       readBuffer: uninitialized(READ_BUFFER_BYTES),
       closeTimeoutMs: this.limits.closeTimeoutMs,
       flushLater: (link, isAnswer) => flushQueue.add(link, isAnswer),

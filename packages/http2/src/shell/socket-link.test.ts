@@ -18,12 +18,16 @@ import { Http2Server } from "./server.ts";
 
 const MIB = 1 << 20;
 
-/** To a client that reads faster than anybody writes. */
+/** Advances only during writes, by a millisecond per MiB. */
+const clock = { nowMs: 0, monotonicMs: () => clock.nowMs, wallMs: () => 0 };
+
+/** The socket of a client that reads faster than the server writes. */
 class QuickSocket extends Socket {
   takenBytes = 0;
 
   override _write(bytes: Uint8Array, _encoding: string, done: () => void): void {
     this.takenBytes += bytes.length;
+    clock.nowMs += bytes.length / MIB;
     done();
   }
 }
@@ -40,7 +44,7 @@ function largeAnswerServer(): Http2Server {
     pump();
   });
   routes.unary("/t.S/Small", (_request, call) => call.respond(new Uint8Array(100)));
-  return new Http2Server({ routes });
+  return new Http2Server({ routes, clock });
 }
 
 function ask(context: TestContext, server: Http2Server, path: string): QuickSocket {

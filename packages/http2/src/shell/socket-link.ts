@@ -9,20 +9,25 @@
 
 import { Socket } from "node:net";
 import type { Duplex } from "node:stream";
-import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import type { Clock, Scheduler, TimerHandle, Timers } from "@kvorum/base";
 import type { ConnectionHost, Http2Connection } from "../core/connection.ts";
 import type { LimitName } from "../core/observer.ts";
 import type { BufferPool } from "../core/output-buffer.ts";
 import { ErrorCode } from "../core/protocol.ts";
 import { type TimerWheel, WheelTimer } from "../core/timer-wheel.ts";
-import type { OutputPace } from "./output-pace.ts";
+
+/**
+ * After writing this much without waiting, a connection continues as a task of the scheduler. Otherwise
+ * a peer that reads as fast as we write would hold the event loop for the whole of a large response.
+ */
+const LONG_WRITE_BYTES = 64 << 10;
 
 /** What a link needs of the server or channel that owns it. */
 export interface LinkOwner {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly pool: BufferPool;
-  readonly pace: OutputPace;
+  readonly scheduler: Scheduler;
   /** Filled by each read, and handled before the next one. */
   readonly readBuffer: Uint8Array;
   readonly closeTimeoutMs: number;
@@ -231,10 +236,14 @@ export class SocketLink implements ConnectionHost {
 
   #written(error: Error | null): void {
     if (this.#writing === null) return;
-    const { pace } = this.#owner;
-    const inOneGoBytes = this.#isWritingSync ? this.#flushedBytes : 0;
-    if (error !== null || pace.admits(this.#writingBytes, inOneGoBytes)) this.#endWrite(error);
-    else pace.later(() => this.#endWrite(null));
+    const writtenBytes = this.#isWritingSync ? this.#flushedBytes : this.#writingBytes;
+    if (error !== null || writtenBytes < LONG_WRITE_BYTES) this.#endWrite(error);
+    else {
+      this.#owner.scheduler.post("transfer", () => {
+        this.#endWrite(null);
+        return false;
+      });
+    }
   }
 
   #endWrite(error: Error | null): void {

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
 import { MemoryBackend } from "@kvorum/storage";
@@ -14,7 +15,10 @@ function elected(leasesCount: number): {
   failures: unknown[];
 } {
   const time = new FakeTime();
-  const jobs = new SlicedJobs({ clock: time, timers: time, sliceMs: 0 });
+  const jobs = new SlicedJobs({
+    clock: time,
+    scheduler: new Scheduler({ clock: time, timers: time }, 0),
+  });
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 1 });
   for (let i = 1; i <= leasesCount; i++) {
     lessor.grant({ id: BigInt(i), ttlSeconds: 60, nowMs: 0 });

@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import type { ApplyOutcome, WatchHub } from "@kvorum/store";
@@ -58,8 +59,7 @@ function make(options: { stepsOf?: ReadonlyMap<number, number> } = {}) {
       }),
     },
     clock: time,
-    timers: time,
-    sliceMs: 0,
+    scheduler: new Scheduler({ clock: time, timers: time }, 0),
     appliedIndex: 4,
     run: (turn) => {
       log.push("turn");

@@ -1,17 +1,15 @@
 /**
- * Committed entries on their way into the store: applied in index order, each once, and whoever
- * waits for one gets its outcome.
+ * Applies committed entries to the store in index order, each once, and passes each outcome to its waiter.
  *
- * Applying holds the event loop for SLICE_MS at most: the entries that are left, and the rest of one
- * that takes long (`Store.beginApplying`), follow in the next turns. Whoever comes in between reads
- * what is applied. The first run applies all that there is in one go: nobody is served yet.
+ * Applying is time-sliced: remaining entries, and the rest of a long entry (`Store.beginApplying`), follow
+ * in later event-loop iterations. Reads in between see what has been applied so far. The first run applies
+ * everything without yielding, because no client is served yet.
  */
 
-import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import type { Clock, Scheduler } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import type { ApplyOutcome, Store } from "@kvorum/store";
-import { SLICE_MS } from "../limits.ts";
 import { ApplySlice } from "./apply-slice.ts";
 import type { EntryTimes } from "./entry-times.ts";
 import type { PendingRequests } from "./pending-requests.ts";
@@ -28,11 +26,9 @@ export interface ApplyQueueOptions {
   readonly store: Pick<Store, "beginApplying" | "goOnApplying" | "setConfState" | "watchHub">;
   readonly proposals: Pick<PendingRequests, "take">;
   readonly clock: Clock;
-  readonly timers: Timers;
+  readonly scheduler: Scheduler;
   /** Where requests are traced. */
   readonly entryTimes?: EntryTimes | undefined;
-  /** Of one turn of applying; SLICE_MS by default, 0 for one step. */
-  readonly sliceMs?: number;
   /** The store holds the effects of all entries up to here. */
   readonly appliedIndex: number;
   /** Runs a later turn, and what raft makes of it. */
@@ -53,12 +49,13 @@ export class ApplyQueue {
   #settledIndex: number;
   #changesCount = 0;
   #isFirstRun = true;
-  #nextTurn: TimerHandle | null = null;
+  /** `add` is on the stack, and so is the effect loop. */
+  #isAdding = false;
   #whenEmpty: (() => void)[] = [];
 
   constructor(options: ApplyQueueOptions) {
     this.#options = options;
-    this.#slice = new ApplySlice(options.clock, options.sliceMs ?? SLICE_MS);
+    this.#slice = new ApplySlice(options.clock);
     this.#appliedIndex = options.appliedIndex;
     this.#settledIndex = options.appliedIndex;
   }
@@ -89,8 +86,17 @@ export class ApplyQueue {
   /** Takes raft's MsgStorageApply; its responses are stepped once all of its entries are applied. */
   add(message: raftpb.Message): void {
     this.#waiting.push(message);
-    // Otherwise its turn comes.
-    if (this.#waiting.length === 1) this.#apply();
+    if (this.#waiting.length > 1) return;
+    if (this.#isFirstRun) {
+      this.#apply(Number.POSITIVE_INFINITY);
+      return;
+    }
+    this.#isAdding = true;
+    try {
+      this.#options.scheduler.run("apply", this.#task);
+    } finally {
+      this.#isAdding = false;
+    }
   }
 
   /** From now on clients are served, and applying has to leave them time. */
@@ -110,14 +116,14 @@ export class ApplyQueue {
   }
 
   stop(): void {
-    this.#nextTurn?.cancel();
+    this.#options.scheduler.cancel(this.#task);
   }
 
-  /** Applies what waits, for one slice; the rest in turns of their own. */
-  #apply(): void {
-    const { clock, entryTimes, node, store, timers } = this.#options;
+  /** Applies waiting entries until the deadline. Returns true if some remain. */
+  #apply(deadlineMs: number): boolean {
+    const { clock, entryTimes, node, store } = this.#options;
     const nowMs = clock.monotonicMs();
-    this.#slice.begin(nowMs, this.#isFirstRun);
+    this.#slice.begin(deadlineMs);
     const { watchHub } = store;
     watchHub.hold();
     while (this.#waiting.length > 0) {
@@ -132,15 +138,13 @@ export class ApplyQueue {
       }
       const entry = entries[this.#position]!;
       const isOver = this.#slice.isOverBefore(entry.Data?.length ?? 0);
-      if (isOver || !this.#applyEntry(entry, nowMs)) {
-        this.#nextTurn = timers.soon(this.#onTurn);
-        break;
-      }
+      if (isOver || !this.#applyEntry(entry, nowMs)) break;
     }
     watchHub.release();
     this.#events.batchApplied(clock.monotonicMs() - nowMs);
-    if (this.#waiting.length > 0) return;
+    if (this.#waiting.length > 0) return true;
     for (const action of this.#whenEmpty.splice(0)) action();
+    return false;
   }
 
   /** False where some of the entry is left. */
@@ -167,8 +171,12 @@ export class ApplyQueue {
     return true;
   }
 
-  readonly #onTurn = (): void => {
-    this.#nextTurn = null;
-    this.#options.run(() => this.#apply());
+  readonly #task = (deadlineMs: number): boolean => {
+    if (this.#isAdding) return this.#apply(deadlineMs);
+    let hasMore = false;
+    this.#options.run(() => {
+      hasMore = this.#apply(deadlineMs);
+    });
+    return hasMore;
   };
 }

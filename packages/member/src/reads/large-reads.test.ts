@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import { crc32c, SeededRandom } from "@kvorum/base";
+import { crc32c, Scheduler, SeededRandom } from "@kvorum/base";
 import { systemClock, wakefulTimers } from "@kvorum/base/system";
 import { FakeTime } from "@kvorum/base/testing";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
@@ -103,7 +103,10 @@ function siteOn(
   readSizes: Partial<ReadSizes> = {},
 ): Site {
   // One step for each turn.
-  const jobs = new SlicedJobs({ clock: systemClock, timers: wakefulTimers, sliceMs: 0 });
+  const jobs = new SlicedJobs({
+    clock: systemClock,
+    scheduler: new Scheduler({ clock: systemClock, timers: wakefulTimers }, 0),
+  });
   const store = Store.open({
     backend,
     crc32c,

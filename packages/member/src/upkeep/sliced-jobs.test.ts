@@ -1,155 +1,116 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Clock, Timers } from "@kvorum/base";
+import { Scheduler } from "@kvorum/base";
+import { ManualLoop } from "@kvorum/base/testing";
+import { RequestError } from "@kvorum/proto";
 import { SlicedJobs } from "./sliced-jobs.ts";
-
-function fakeTime(): { clock: Clock; timers: Timers; turns: (() => void)[]; now: number } {
-  const time = {
-    now: 0,
-    turns: [] as (() => void)[],
-    clock: { monotonicMs: () => time.now++, wallMs: () => 0 },
-    timers: {
-      after: () => assert.fail("no timer is needed"),
-      soon: (callback: () => void) => {
-        time.turns.push(callback);
-        return { cancel: () => time.turns.splice(time.turns.indexOf(callback), 1) };
-      },
-    },
-  };
-  return time;
-}
 
 const unexpected = (value: unknown): never => assert.fail(String(value));
 
-function* count(log: string[], name: string, steps: number): Generator<void, string> {
-  for (let i = 0; i < steps; i++) {
-    log.push(`${name}${i}`);
-    yield;
-  }
-  return name;
-}
-
-test("run() finishes a short job at once", () => {
-  const { clock, timers, turns } = fakeTime();
-  const results: string[] = [];
-  new SlicedJobs({ clock, timers, sliceMs: 4 }).run(
-    count([], "a", 2),
-    (r) => results.push(r),
-    unexpected,
-  );
-  assert.deepEqual(results, ["a"]);
-  assert.equal(turns.length, 0);
-});
-
-test("run() lets long jobs take turns and settles each once", () => {
-  const time = fakeTime();
+function fixture() {
+  const loop = new ManualLoop();
   const log: string[] = [];
   const results: string[] = [];
-  const jobs = new SlicedJobs({ ...time, sliceMs: 4 });
-  jobs.run(count(log, "a", 20), (r) => results.push(r), unexpected);
-  jobs.run(count(log, "b", 20), (r) => results.push(r), unexpected);
-  while (time.turns.length > 0) time.turns.shift()!();
+  const failures: unknown[] = [];
+  const slices: number[] = [];
+  const held = (durationMs: number): void => void slices.push(durationMs);
+  const jobs = new SlicedJobs({ scheduler: new Scheduler(loop), clock: loop, held });
+  function* count(name: string, steps: number, stepMs: number): Generator<void, string> {
+    for (let i = 0; i < steps; i++) {
+      log.push(`${name}${i}`);
+      loop.nowMs += stepMs;
+      yield;
+    }
+    return name;
+  }
+  const start = (name: string, steps: number, stepMs = 1 / 4): (() => void) =>
+    jobs.run(
+      count(name, steps, stepMs),
+      (result) => results.push(result),
+      (error) => failures.push(error),
+    );
+  return { loop, jobs, log, results, failures, slices, start };
+}
+
+test("run() finishes a short job synchronously and reports its duration", () => {
+  const { loop, results, slices, start } = fixture();
+  start("a", 2);
+  assert.deepEqual(results, ["a"]);
+  assert.deepEqual(slices, [0.5]);
+  assert.ok(loop.isIdle);
+});
+
+test("long jobs run round-robin and each completes once", () => {
+  const { loop, log, results, start } = fixture();
+  start("a", 20);
+  start("b", 20);
+  loop.drain();
   assert.deepEqual(results, ["a", "b"]);
   assert.equal(log.length, 40);
   assert.ok(log.indexOf("b0") < log.indexOf("a19"));
 });
 
-test("run() lets jobs that come together share the time of one turn", () => {
-  const time = fakeTime();
-  const log: string[] = [];
-  const results: string[] = [];
-  const jobs = new SlicedJobs({ ...time, sliceMs: 4 });
+test("jobs that arrive together share one slice per iteration", () => {
+  const { loop, log, results, start } = fixture();
   const names = ["a", "b", "c", "d", "e"];
-  const ended = (name: string): void => {
-    // A job's end is a step too, and may be the only one of its turn.
-    log.push(name);
-    results.push(name);
-  };
-  for (const name of names) jobs.run(count(log, name, 50), ended, unexpected);
-  assert.equal(log.at(-1)?.[0], "a", "the others wait for their turns");
-  while (time.turns.length > 0) {
-    const before = log.length;
-    time.turns.shift()!();
-    assert.equal(new Set(log.slice(before).map((step) => step[0])).size, 1);
-  }
+  for (const name of names) start(name, 50);
+  assert.equal(log.at(-1)?.[0], "a", "the other jobs wait");
+  assert.ok(loop.drain().every((durationMs) => durationMs <= 1));
   assert.deepEqual(results, names);
-  jobs.run(count(log, "f", 1), (r) => results.push(r), unexpected);
-  assert.equal(results.at(-1), "f", "nobody is before it");
+  start("f", 1);
+  assert.equal(results.at(-1), "f", "no job is ahead of it");
 });
 
-test("short jobs that wait because many came together share their turns", () => {
-  const time = fakeTime();
-  let now = 0;
-  const clock = { monotonicMs: () => now, wallMs: () => 0 };
-  const jobs = new SlicedJobs({ clock, timers: time.timers, sliceMs: 4 });
-  let done = 0;
-  // biome-ignore lint/correctness/useYield: it is over before its first pause
-  function* short(): Generator<void, void> {
-    now += 0.01;
+test("many short jobs that had to wait share their slices", () => {
+  const { loop, results, start } = fixture();
+  for (let i = 0; i < 2000; i++) start("a", 1, 0.01);
+  let iterations = 0;
+  for (; !loop.isIdle; iterations++) {
+    loop.nowMs += 1;
+    assert.ok(loop.iterate() < 1.1);
   }
-  for (let i = 0; i < 2000; i++) jobs.run(short(), () => done++, unexpected);
-  let turns = 0;
-  for (; time.turns.length > 0; turns++) {
-    const startMs = now;
-    time.turns.shift()!();
-    assert.ok(now - startMs < 5, `a turn of ${now - startMs} ms`);
-  }
-  assert.equal(done, 2000);
-  assert.ok(turns < 10, `${turns} turns`);
+  assert.equal(results.length, 2000);
+  assert.ok(iterations <= 21, `${iterations} iterations for 20 ms of work`);
 });
 
-test("run() returns what ends the job without a word", () => {
-  const time = fakeTime();
-  const log: string[] = [];
-  const results: string[] = [];
-  const jobs = new SlicedJobs({ ...time, sliceMs: 4 });
-  const cancel = jobs.run(count(log, "a", 50), unexpected, unexpected);
-  jobs.run(count([], "b", 50), (r) => results.push(r), unexpected);
+test("a canceled job stops and calls neither callback", () => {
+  const { loop, log, results, failures, start } = fixture();
+  const cancel = start("a", 50);
+  start("b", 50);
   const stepsCount = log.length;
   cancel();
   cancel();
-  while (time.turns.length > 0) time.turns.shift()!();
-  assert.equal(log.length, stepsCount);
-  assert.deepEqual(results, ["b"]);
+  loop.drain();
+  assert.equal(log.filter((step) => step.startsWith("a")).length, stepsCount);
+  assert.deepEqual([results, failures], [["b"], []]);
 });
 
-test("close() fails what is still running, and what comes after", () => {
-  const time = fakeTime();
-  const failures: unknown[] = [];
-  const jobs = new SlicedJobs({ ...time, sliceMs: 4 });
-  jobs.run(count([], "a", 50), unexpected, (error) => failures.push(error));
+test("abortAll() fails waiting jobs, and later jobs run normally", () => {
+  const { loop, jobs, results, failures, start } = fixture();
+  start("a", 50);
+  start("b", 50);
+  jobs.abortAll(new RequestError("Stopped"));
+  start("c", 50);
+  loop.drain();
+  assert.deepEqual([results, failures.length], [["c"], 2]);
+});
+
+test("close() fails waiting jobs and all later ones", () => {
+  const { loop, jobs, log, results, failures, start } = fixture();
+  start("a", 50);
+  const stepsCount = log.length;
   jobs.close();
-  jobs.run(count([], "b", 1), unexpected, (error) => failures.push(error));
-  assert.equal(failures.length, 2);
-  assert.equal(time.turns.length, 0);
+  start("b", 1);
+  loop.drain();
+  assert.deepEqual([results, failures.length, log.length], [[], 2, stepsCount]);
 });
 
-test("run() reports what a job throws", () => {
-  const failures: unknown[] = [];
-  // biome-ignore lint/correctness/useYield: a job that fails before its first pause
+test("run() reports an error that a job throws", () => {
+  const { jobs, failures } = fixture();
+  // biome-ignore lint/correctness/useYield: the job fails before its first yield point
   function* broken(): Generator<void, never> {
     throw new Error("broken");
   }
-  new SlicedJobs(fakeTime()).run(broken(), unexpected, (error) => failures.push(error));
+  jobs.run(broken(), unexpected, (error) => failures.push(error));
   assert.match(String(failures[0]), /broken/);
-});
-
-test("a turn of a job is as long as the others had the loop, within bounds", () => {
-  const { timers, turns } = fakeTime();
-  let nowMs = 0;
-  function* endless(): Generator<void, never> {
-    for (;;) {
-      nowMs += 1 / 8;
-      yield;
-    }
-  }
-  const clock = { monotonicMs: () => nowMs, wallMs: () => 0 };
-  new SlicedJobs({ clock, timers }).run(endless(), unexpected, unexpected);
-  const turnAfter = (othersMs: number): number => {
-    nowMs += othersMs;
-    const startMs = nowMs;
-    turns.shift()!();
-    return nowMs - startMs;
-  };
-  assert.deepEqual([0, 0.5, 20, 0].map(turnAfter), [1 / 8, 0.5, 1, 1 / 8]);
 });

@@ -12,7 +12,14 @@
  * is answered with 400, where etcd leaves the client without an answer.
  */
 
-import { type Clock, concatBytes, EMPTY_BYTES, type TimerHandle, type Timers } from "@kvorum/base";
+import {
+  type Clock,
+  concatBytes,
+  EMPTY_BYTES,
+  Scheduler,
+  type TimerHandle,
+  type Timers,
+} from "@kvorum/base";
 import type { CancelReason, Peer, Route, SlowCall, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus, type MethodDescriptor } from "@kvorum/proto";
 import type { HttpExchange } from "../http/exchange.ts";
@@ -109,7 +116,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#stall = new OutputStall({ exchange, timers, limitMs: limits.outputStallTimeoutMs });
     this.#output = new TextOutput({
       exchange,
-      timers,
+      scheduler: Scheduler.of(options),
       onFull: () => this.#stall.watch(),
       onIdle: () => this.#roomIsBack(),
     });

@@ -1,20 +1,17 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ManualTimers } from "../testing/gateway-harness.ts";
+import { Scheduler } from "@kvorum/base";
+import { ManualLoop } from "@kvorum/base/testing";
 import { TextOutput } from "./text-output.ts";
 
-/** An exchange that notes what is written, and the turns of the event loop between. */
+/** Logs writes and event-loop iterations. Writing a long chunk takes a whole time slice. */
 function opened() {
   const log: string[] = [];
-  const state = { hasRoom: true, turn: null as (() => void) | null };
-  const timers = Object.assign(new ManualTimers(), {
-    soon: (callback: () => void) => {
-      state.turn = callback;
-      return { cancel: () => {} };
-    },
-  });
+  const state = { hasRoom: true };
+  const loop = new ManualLoop();
   const exchange = {
     write: (text: string) => {
+      if (text.length > 9) loop.nowMs += 1;
       log.push(text.length > 9 ? `${text[0]}*${text.length}` : text);
       return state.hasRoom;
     },
@@ -22,36 +19,35 @@ function opened() {
   };
   const output = new TextOutput({
     exchange,
-    timers,
+    scheduler: new Scheduler(loop),
     onFull: () => log.push("full"),
     onIdle: () => log.push("idle"),
   });
-  const nextTurn = (): void => {
-    const callback = state.turn;
-    state.turn = null;
-    log.push("turn");
-    callback?.();
+  const drain = (): void => {
+    while (!loop.isIdle) {
+      log.push("yield");
+      loop.iterate();
+    }
   };
-  return { output, log, state, nextTurn };
+  return { output, log, state, drain };
 }
 
 const long = (letter: string): string => letter.repeat(70_000);
 
-test("long texts leave one piece a turn, and what comes meanwhile follows them", () => {
-  const { output, log, nextTurn } = opened();
+test("long text is written one chunk per iteration, and later text follows it", () => {
+  const { output, log, drain } = opened();
   assert.equal(output.write("short"), true);
   assert.equal(output.write([long("a"), long("b")]), false);
-  assert.equal(output.write("behind"), false);
-  nextTurn();
-  nextTurn();
-  const expected = ["short", "a*70000", "turn", "b*70000", "turn", "behind", "idle"];
+  assert.equal(output.write("later"), false);
+  drain();
+  const expected = ["short", "a*70000", "yield", "b*70000", "yield", "later", "idle"];
   assert.deepEqual(log, expected);
   assert.equal(output.write(["x", "", "y"]), true);
   output.end();
   assert.deepEqual(log.slice(expected.length), ["x", "y", "end"]);
 });
 
-test("the next piece is made when the client has taken the one before; the end comes last", () => {
+test("the next chunk is generated after the client has read the previous one", () => {
   const { output, log, state } = opened();
   state.hasRoom = false;
   assert.equal(output.write(["a", "b"]), false);
@@ -63,11 +59,11 @@ test("the next piece is made when the client has taken the one before; the end c
   assert.deepEqual(log, ["a", "full", "b", "full", "end"]);
 });
 
-test("nothing is made for a client that is gone", () => {
-  const { output, log, nextTurn } = opened();
+test("nothing is generated for a client that has disconnected", () => {
+  const { output, log, drain } = opened();
   output.write([long("a"), long("b")]);
   output.stop();
-  nextTurn();
+  drain();
   output.end();
-  assert.deepEqual(log, ["a*70000", "turn"]);
+  assert.deepEqual(log, ["a*70000", "yield"]);
 });

@@ -1,29 +1,27 @@
 /**
- * The texts of an answer, in order, made only as the client takes them. Long ones come in pieces, for
- * each of which the event loop gets its turn: so a value of a megabyte, or a range of a million keys,
- * neither stalls the member nor lies in memory twice as text.
+ * Writes the text of a response in order, and generates it only as fast as the client reads. Long text
+ * is generated in time-sliced chunks, so that a large value or a range of a million keys neither stalls
+ * the member nor is held in memory a second time as text.
  */
 
-import type { Timers } from "@kvorum/base";
+import type { Scheduler } from "@kvorum/base";
 import type { HttpExchange } from "../http/exchange.ts";
 
 export interface TextOutputOptions {
   readonly exchange: Pick<HttpExchange, "write" | "end">;
-  readonly timers: Timers;
-  /** The client must take some first; `drained` is to be called when it has. */
+  readonly scheduler: Scheduler;
+  /** Called on backpressure. The owner must call `drained` once the client has caught up. */
   readonly onFull: () => void;
-  /** After `write` said that there is no room: all is written, and there is room again. */
+  /** Called after `write` has returned false, once everything is written without backpressure. */
   readonly onIdle: () => void;
 }
 
-/** After so many characters the event loop gets its turn. */
-const TURN_CHARS = 64 * 1024;
-
 export class TextOutput {
   readonly #options: TextOutputOptions;
-  /** What is not written to its end yet. */
+  /** Texts that are not completely written yet. */
   readonly #waiting: Iterator<string, unknown>[] = [];
   #isFull = false;
+  #isInWrite = false;
   #isEnding = false;
   #isStopped = false;
 
@@ -32,57 +30,52 @@ export class TextOutput {
   }
 
   /**
-   * A short text, or the pieces of a long one. False: wait for `onIdle` with the next. One that comes
-   * all the same follows in its turn.
+   * Writes a short text, or the chunks of a long one. Returns false if the caller should wait for
+   * `onIdle`; text that is written before then is queued.
    */
   write(text: string | Iterable<string>): boolean {
     const mayWrite = this.#waiting.length === 0 && !this.#isFull;
     if (mayWrite && typeof text === "string") return this.#writeNow(text);
     this.#waiting.push((typeof text === "string" ? [text] : text)[Symbol.iterator]());
-    if (mayWrite) this.#writeSome();
+    if (!mayWrite) return false;
+    this.#isInWrite = true;
+    this.#options.scheduler.run("transfer", this.#step);
+    this.#isInWrite = false;
     return this.#waiting.length === 0 && !this.#isFull;
   }
 
-  /** Ends the answer behind all that was written. */
+  /** Finishes the response after all queued text. */
   end(): void {
     this.#isEnding = true;
     if (this.#waiting.length === 0) this.#finish();
   }
 
-  /** There is room again. */
   drained(): void {
     if (!this.#isFull) return;
     this.#isFull = false;
-    this.#goOn();
+    if (this.#waiting.length === 0) this.#idle();
+    else this.#options.scheduler.run("transfer", this.#step);
   }
 
-  /** The client is gone. */
+  /** Discards the queued text because the client has disconnected. */
   stop(): void {
     this.#isStopped = true;
     this.#waiting.length = 0;
   }
 
-  #goOn(): void {
-    this.#writeSome();
-    if (this.#waiting.length > 0 || this.#isFull || this.#isStopped) return;
-    if (this.#isEnding) this.#finish();
-    else this.#options.onIdle();
-  }
+  readonly #step = (): boolean => {
+    const chunk = this.#waiting[0]?.next();
+    if (chunk === undefined) return false;
+    if (chunk.done !== true) return chunk.value === "" || this.#writeNow(chunk.value);
+    this.#waiting.shift();
+    if (this.#waiting.length > 0) return true;
+    if (!this.#isInWrite) this.#idle();
+    return false;
+  };
 
-  #writeSome(): void {
-    let writtenChars = 0;
-    while (this.#waiting.length > 0) {
-      if (writtenChars >= TURN_CHARS) {
-        this.#options.timers.soon(() => this.#goOn());
-        return;
-      }
-      const { done, value } = this.#waiting[0]!.next();
-      if (done === true) this.#waiting.shift();
-      else if (value !== "") {
-        writtenChars += value.length;
-        if (!this.#writeNow(value)) return;
-      }
-    }
+  #idle(): void {
+    if (this.#isEnding) this.#finish();
+    else if (!this.#isStopped) this.#options.onIdle();
   }
 
   #writeNow(text: string): boolean {

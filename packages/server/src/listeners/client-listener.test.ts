@@ -10,9 +10,11 @@ import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
+import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { HttpEndpoint } from "../http/http-endpoint.ts";
 import { ClientListener } from "./client-listener.ts";
+import { HeldConnections } from "./held-connections.ts";
 
 interface Site {
   readonly port: number;
@@ -50,6 +52,26 @@ async function openSite(t: TestContext, idleTimeoutMs: number): Promise<Site> {
   };
   return { port: listener.port, time, listener, open };
 }
+
+test("ClientListener relies on Node.js to spread a burst of accepts over iterations", async (t) => {
+  const clientsCount = 160;
+  const time = new FakeTime();
+  const scheduler = new Scheduler({ clock: time, timers: time });
+  const held = new HeldConnections({ maxCount: clientsCount, scheduler });
+  const accepted = t.mock.method(held, "add").mock;
+  const address = { url: "http://127.0.0.1:0", host: "127.0.0.1", port: 0, path: null };
+  const listener = new ClientListener({ address, maxConnections: clientsCount, held });
+  await listener.listen();
+  const clients = Array.from({ length: clientsCount }, () => connect(listener.port, "127.0.0.1"));
+  t.after(() => {
+    for (const client of clients) client.destroy();
+    return listener.close();
+  });
+  for (let before = 0; before < clientsCount; before = accepted.callCount()) {
+    await setImmediate();
+    assert.ok(accepted.callCount() - before <= 32, "too many accepts in one iteration");
+  }
+});
 
 test("ClientListener reads a few first requests in each turn, and each of them", async (t) => {
   const { time, open } = await openSite(t, 60_000);

@@ -12,15 +12,13 @@
 import type { Server as HttpServer } from "node:http";
 import net from "node:net";
 import type { TLSSocket } from "node:tls";
-import type { Clock, Timers } from "@kvorum/base";
+import { type Clock, Scheduler, type Timers } from "@kvorum/base";
 import { type Http2Server, sniffProtocol, systemClock, systemTimers } from "@kvorum/http2";
 import { bindSharedPort } from "../process/c-library.ts";
-import { HandshakePace } from "../tls/handshake-pace.ts";
+import { ConnectionStarts } from "../tls/connection-starts.ts";
 import type { ServerSide } from "../tls/server-side.ts";
 import { TlsTerminator } from "../tls/terminator.ts";
-import { paceAccepts } from "./accept-pace.ts";
 import { HeldConnections } from "./held-connections.ts";
-import { listenQuickly } from "./quick-listen.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 
 /** Time to the first recognisable bytes of a connection, in milliseconds. */
@@ -32,8 +30,8 @@ const SNIFF_TIMEOUT_MS = 10_000;
  */
 const KEEP_ALIVE_MS = 30_000;
 
-/** Plain connections whose first request is read in one turn of the event loop; it costs some 100 us. */
-const FIRST_REQUESTS_PER_TURN = 16;
+/** The least time that a connection's first request is charged to the scheduler's budget. */
+const MIN_FIRST_REQUEST_COST_MS = 0.25;
 
 /** The first byte of every TLS connection: a handshake record. */
 const TLS_HANDSHAKE_RECORD = 0x16;
@@ -80,8 +78,8 @@ export class ClientListener {
   readonly #isPortShared: boolean;
   #servers: ProtocolServers | null = null;
   #terminator: TlsTerminator | null = null;
-  /** Of first requests: those of clients that connect together come together. */
-  readonly #pace: HandshakePace;
+  /** Clients that connect together also send their first requests together. */
+  readonly #firstRequests: ConnectionStarts;
   readonly #server: net.Server;
   readonly #undecided = new Set<net.Socket>();
   /** Of connections that were accepted before the member was ready. */
@@ -92,15 +90,12 @@ export class ClientListener {
     this.#tls = options.tls ?? null;
     this.#servesPlain = options.servesPlain ?? this.#tls === null;
     this.#timers = options.timers ?? systemTimers;
-    this.#pace = new HandshakePace({
-      clock: options.clock ?? systemClock,
-      timers: this.#timers,
-      perTurn: FIRST_REQUESTS_PER_TURN,
-    });
+    const loop = { clock: options.clock ?? systemClock, timers: this.#timers };
+    this.#firstRequests = new ConnectionStarts(loop, MIN_FIRST_REQUEST_COST_MS);
     this.#isPortShared = options.isPortShared ?? false;
     this.#held =
       options.held ??
-      new HeldConnections({ maxCount: options.maxConnections, timers: this.#timers });
+      new HeldConnections({ maxCount: options.maxConnections, scheduler: Scheduler.of(loop) });
     const socketOptions = {
       noDelay: true,
       highWaterMark: 1 << 18,
@@ -129,7 +124,6 @@ export class ClientListener {
       this.#server.once("error", reject);
       this.#server.once("listening", () => {
         this.#server.off("error", reject);
-        paceAccepts(this.#server);
         this.#server.on("error", () => {
           // An accept that fails (out of handles) concerns that connection only.
         });
@@ -139,7 +133,7 @@ export class ClientListener {
       if (path !== null) this.#server.listen({ path });
       else if (this.#isPortShared)
         this.#server.listen({ fd: bindSharedPort({ host, port }), backlog });
-      else listenQuickly(this.#server, { host, port, backlog });
+      else this.#server.listen({ host, port, backlog });
     });
   }
 
@@ -231,7 +225,7 @@ export class ClientListener {
       socket.pause();
       // At once: a socket with nothing in its buffer ends with its client's side, though nobody reads.
       socket.unshift(seen);
-      this.#pace.run(() => {
+      this.#firstRequests.run(() => {
         done();
         if (socket.destroyed) return;
         if (protocol === "http2" && http2 !== null) {

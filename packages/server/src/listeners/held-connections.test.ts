@@ -3,28 +3,20 @@
 import assert from "node:assert/strict";
 import { Socket } from "node:net";
 import { test } from "node:test";
-import type { TimerHandle } from "@kvorum/base";
-import { HeldConnections, RELEASED_PER_TURN } from "./held-connections.ts";
+import { BUDGET_MS, Scheduler } from "@kvorum/base";
+import { ManualLoop } from "@kvorum/base/testing";
+import { HeldConnections } from "./held-connections.ts";
 
-function waiting(maxCount: number): {
-  /** Ends the present turn of the event loop. */
-  readonly nextTurn: () => void;
-  readonly held: HeldConnections;
-  add(owner: object, count: number): Socket[];
-} {
-  const turns: (() => void)[] = [];
-  const soon = (callback: () => void): TimerHandle => {
-    turns.push(callback);
-    return { cancel: () => {} };
-  };
-  const held = new HeldConnections({ maxCount, timers: { soon } });
+function waiting(maxCount: number) {
+  const loop = new ManualLoop();
+  const held = new HeldConnections({ maxCount, scheduler: new Scheduler(loop) });
   const add = (owner: object, count: number): Socket[] =>
     Array.from({ length: count }, () => {
       const socket = new Socket();
       held.add(owner, socket);
       return socket;
     });
-  return { nextTurn: () => turns.shift()?.(), held, add };
+  return { loop, held, add };
 }
 
 test("HeldConnections closes the oldest beyond the limit of all listeners together", () => {
@@ -40,17 +32,21 @@ test("HeldConnections closes the oldest beyond the limit of all listeners togeth
   assert.deepEqual(taken, sockets.slice(2));
 });
 
-test("HeldConnections hands over some in each turn, and none after their listener closed", () => {
-  const { nextTurn, held, add } = waiting(1000);
+test("HeldConnections releases incrementally, and stops when the listener closes", () => {
+  const { loop, held, add } = waiting(1000);
   const owner = {};
-  const sockets = add(owner, 3 * RELEASED_PER_TURN);
+  const sockets = add(owner, 48);
   const taken: Socket[] = [];
-  held.release(owner, (socket) => taken.push(socket));
-  assert.equal(taken.length, RELEASED_PER_TURN);
-  nextTurn();
-  assert.deepEqual(taken, sockets.slice(0, 2 * RELEASED_PER_TURN));
+  held.release(owner, (socket) => {
+    taken.push(socket);
+    loop.nowMs += BUDGET_MS / 16;
+  });
+  assert.equal(taken.length, 16);
+  loop.iterate();
+  loop.iterate();
+  assert.deepEqual(taken, sockets.slice(0, 33));
   held.drop(owner);
-  nextTurn();
-  assert.equal(taken.length, 2 * RELEASED_PER_TURN);
-  assert.ok(sockets.slice(2 * RELEASED_PER_TURN).every((socket) => socket.destroyed));
+  loop.drain();
+  assert.equal(taken.length, 33);
+  assert.ok(sockets.slice(33).every((socket) => socket.destroyed));
 });

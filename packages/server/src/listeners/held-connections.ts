@@ -1,25 +1,21 @@
 /**
- * Connections that came before the member was ready, of all its listeners together. They are not
- * read, so nobody notices when their clients give up; a member that waits long for its quorum would
- * run out of descriptors. Beyond the limit the oldest is closed: its client has waited longest, and
- * most likely is gone.
+ * Connections that arrived on any listener before the member was ready. They are not read, so a client
+ * that disconnects goes unnoticed, and a member that waits long for a quorum would run out of file
+ * descriptors. Above the limit the oldest connection is closed, since its client has most likely left.
  */
 
 import type { Socket } from "node:net";
-import type { Timers } from "@kvorum/base";
-
-/** Connections that are handed over in one turn of the event loop. */
-export const RELEASED_PER_TURN = 16;
+import type { Scheduler } from "@kvorum/base";
 
 export class HeldConnections {
   readonly #maxCount: number;
-  readonly #timers: Pick<Timers, "soon">;
-  /** With the listener that each belongs to, the oldest first. */
+  readonly #scheduler: Scheduler;
+  /** The listener of each connection, oldest first. */
   readonly #owners = new Map<Socket, object>();
 
-  constructor(options: { readonly maxCount: number; readonly timers: Pick<Timers, "soon"> }) {
+  constructor(options: { readonly maxCount: number; readonly scheduler: Scheduler }) {
     this.#maxCount = options.maxCount;
-    this.#timers = options.timers;
+    this.#scheduler = options.scheduler;
   }
 
   add(owner: object, socket: Socket): void {
@@ -30,24 +26,22 @@ export class HeldConnections {
     oldest!.destroy();
   }
 
-  /** Hands the listener's connections over, the oldest first, some in each turn of the event loop. */
+  /** Passes the listener's connections to `take`, oldest first and time-sliced. */
   release(owner: object, take: (socket: Socket) => void): void {
-    let left = RELEASED_PER_TURN;
-    for (const [socket, one] of this.#owners) {
-      if (one !== owner) continue;
-      if (left-- === 0) {
-        this.#timers.soon(() => this.release(owner, take));
-        return;
-      }
-      this.#owners.delete(socket);
-      if (!socket.destroyed) take(socket);
-    }
+    const entries = this.#owners.entries();
+    this.#scheduler.run("connections", () => {
+      const { done, value } = entries.next();
+      if (done === true) return false;
+      const [socket, listener] = value;
+      if (listener === owner && this.#owners.delete(socket) && !socket.destroyed) take(socket);
+      return true;
+    });
   }
 
   /** Closes the listener's connections. */
   drop(owner: object): void {
-    for (const [socket, one] of this.#owners) {
-      if (one !== owner) continue;
+    for (const [socket, listener] of this.#owners) {
+      if (listener !== owner) continue;
       this.#owners.delete(socket);
       socket.destroy();
     }

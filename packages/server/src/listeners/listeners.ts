@@ -3,7 +3,8 @@
  * listed with a plain and with a secure URL: one listener then serves both. docs/spec/http.md 1.
  */
 
-import { systemTimers } from "@kvorum/http2";
+import { Scheduler } from "@kvorum/base";
+import { systemClock, systemTimers } from "@kvorum/http2";
 import type { ServerConfig } from "../config/server-config.ts";
 import { isSecureUrl, type ServerUrl, unixSocketPath } from "../config/server-url.ts";
 import type { MemberTls } from "../tls/create-tls.ts";
@@ -37,7 +38,8 @@ export function createListeners(
 ): Listeners {
   const isPortShared = config.socketReusePort;
   const maxCount = Math.min(MAX_HELD, Math.ceil(maxConnections / 2));
-  const held = new HeldConnections({ maxCount, timers: systemTimers });
+  const scheduler = Scheduler.of({ clock: systemClock, timers: systemTimers });
+  const held = new HeldConnections({ maxCount, scheduler });
   const listen = (urls: readonly ServerUrl[], side: ServerSide | null): OfUrls =>
     listenersOf(urls, side, { maxConnections, isPortShared, held });
   const peer = listen(config.listenPeerUrls, tls.peer);

@@ -11,13 +11,8 @@ export const MAX_UNFINISHED_HANDSHAKES_PER_ADDRESS = 1024;
  * clients may come from one busy machine at once.
  */
 export const HANDSHAKE_GRACE_MS = 3000;
-/** First answers of handshakes in one turn of the event loop; further ones wait for the next turns. */
-export const HANDSHAKES_PER_TURN = 4;
-/**
- * No more are started in a turn after this, in milliseconds: those of a member that has just begun take
- * ten times as long as later ones.
- */
-export const STARTS_TURN_MS = 4;
+/** The least time that starting a handshake is charged to the scheduler's budget, in milliseconds. */
+export const MIN_HANDSHAKE_COST_MS = 1;
 /**
  * For the names that a client certificate is checked against, in milliseconds; then the client is
  * refused.

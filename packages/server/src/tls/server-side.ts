@@ -14,8 +14,9 @@ import type { Logger } from "@kvorum/telemetry";
 import type { TlsFiles } from "../config/server-config.ts";
 import { type Authorities, openAuthorities } from "./authorities.ts";
 import type { IdentityRules, NameResolver } from "./client-identity.ts";
-import { HandshakePace } from "./handshake-pace.ts";
+import { ConnectionStarts } from "./connection-starts.ts";
 import { type KeyPair, KeyPairFiles } from "./key-pair.ts";
+import { MIN_HANDSHAKE_COST_MS } from "./limits.ts";
 import { RevocationList } from "./revocation-list.ts";
 import { UnfinishedHandshakes } from "./unfinished-handshakes.ts";
 
@@ -49,7 +50,7 @@ export class ServerSide {
   readonly identity: IdentityRules;
   /** Of all listeners of this side. */
   readonly handshakes: UnfinishedHandshakes;
-  readonly pace: HandshakePace;
+  readonly starts: ConnectionStarts;
   readonly #pairFiles: KeyPairFiles;
   readonly #protocol: ProtocolChoice;
   /** Null: no certificate is asked for. */
@@ -71,7 +72,7 @@ export class ServerSide {
     this.clock = options.clock;
     this.timers = options.timers;
     this.handshakes = new UnfinishedHandshakes(options.handshakeLimits);
-    this.pace = new HandshakePace(options);
+    this.starts = new ConnectionStarts(options, MIN_HANDSHAKE_COST_MS);
     this.resolver = options.resolver;
     this.requiresCertificate = files.trustedCaFile !== "" || files.clientCertAuth;
     this.identity = {

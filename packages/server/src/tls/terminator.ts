@@ -86,8 +86,7 @@ export class TlsTerminator {
         if (this.#finish(raw) !== null) this.#log(handshake, "", handshake.reason ?? "EOF", null);
       });
     });
-    // The costly answer to its first bytes is given in the turn in which TLS begins: only then can
-    // the pace bound what a turn costs.
+    // Wait for the ClientHello, so that the expensive response is computed when the scheduler allows it.
     if (raw.readableLength > 0) this.#queue(handshake);
     else raw.once("readable", () => this.#queue(handshake));
   }
@@ -103,7 +102,7 @@ export class TlsTerminator {
     // While it waits for us it is not a slow one.
     side.handshakes.delete(raw);
     handshake.timer.cancel();
-    side.pace.run(() => {
+    side.starts.run(() => {
       if (!this.#pending.has(raw)) return;
       side.handshakes.add(raw, side.clock.monotonicMs());
       handshake.timer = this.#limitTime(() => handshake);

@@ -3,7 +3,7 @@
  * the log; watches. docs/spec/v2-api.md 2 to 8.
  */
 
-import { bytesToLatin1, type Timers } from "@kvorum/base";
+import { bytesToLatin1, type Scheduler, type Timers, WorkQueue } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import {
   type ByteText,
@@ -17,7 +17,6 @@ import {
 import type { HttpExchange } from "../http/exchange.ts";
 import type { Access } from "./access.ts";
 import type { BodyReading } from "./body.ts";
-import { DeliveryQueue } from "./delivery-queue.ts";
 import { Form, FormError } from "./form.ts";
 import { answerKeyError, KeyRequestError } from "./key-errors.ts";
 import { type KeyRequest, readKeyRequest } from "./key-request.ts";
@@ -25,7 +24,7 @@ import { SHORT_FORM_CHARS } from "./limits.ts";
 import { answerListing } from "./listing-answer.ts";
 import { allowsMethod } from "./plain.ts";
 import type { V2Member } from "./v2-member.ts";
-import { WatchAnswer } from "./watch-answer.ts";
+import { type Delivery, WatchAnswer } from "./watch-answer.ts";
 
 const METHODS = ["HEAD", "GET", "PUT", "POST", "DELETE"];
 const FORM_TYPE = /^\s*application\/x-www-form-urlencoded\s*(;|$)/i;
@@ -35,6 +34,7 @@ export interface KeysApiOptions {
   readonly access: Access;
   readonly bodies: BodyReading;
   readonly timers: Timers;
+  readonly scheduler: Scheduler;
 }
 
 export class KeysApi {
@@ -44,12 +44,11 @@ export class KeysApi {
   /** The last event that was delivered, for all its watchers. */
   #delivered: { readonly event: KeyspaceEvent; readonly texts: readonly string[] } | null = null;
 
-  readonly #deliveries: DeliveryQueue;
+  readonly #deliveries: WorkQueue<Delivery>;
 
   constructor(options: KeysApiOptions) {
     this.#options = options;
-    const { timers, member } = options;
-    this.#deliveries = new DeliveryQueue({ timers, nowMs: () => member.nowMs });
+    this.#deliveries = new WorkQueue(options.scheduler, "events", (deliver) => deliver());
   }
 
   /** @param key - the path below `/v2/keys`, unescaped. */

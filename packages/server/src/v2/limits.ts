@@ -14,8 +14,6 @@ export const BODY_STALL_MS = 30_000;
 export const OUTPUT_STALL_MS = 60_000;
 /** Events that wait for a watcher which does not read; at the limit its stream ends. */
 export const MAX_WAITING_EVENTS = 100;
-/** Milliseconds of deliveries to watchers in one turn of the event loop. */
-export const DELIVERY_TURN_MS = 4;
 /** Parts of a key: Go members read no snapshot with much deeper trees. */
 export const MAX_KEY_PARTS = 1000;
 /** Seconds that a discovery token lives: the members of a new cluster are started by people. */

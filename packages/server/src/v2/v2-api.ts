@@ -3,7 +3,7 @@
  * its own keys, accounts and switch, and shares members, log and leader with the v3 API.
  */
 
-import { bytesToLatin1, type Timers, utf8ToBytes } from "@kvorum/base";
+import { bytesToLatin1, type Scheduler, type Timers, utf8ToBytes } from "@kvorum/base";
 import type { AppendStatistics } from "@kvorum/member";
 import type { LogLevel } from "@kvorum/telemetry";
 import type { Passwords } from "../auth/passwords.ts";
@@ -30,6 +30,7 @@ export interface V2ApiOptions {
   readonly appends: AppendStatistics;
   readonly passwords: Passwords;
   readonly timers: Timers;
+  readonly scheduler: Scheduler;
   readonly logger: { level: LogLevel };
   /** --client-cert-auth. */
   readonly trustsCertificates: boolean;
@@ -49,7 +50,13 @@ export class V2Api {
     const access = new Access({ ...options, accounts });
     const bodies = new BodyReading(options.timers);
     const changes = new AccountChanges({ member, accounts, passwords });
-    this.#keys = new KeysApi({ member, access, bodies, timers: options.timers });
+    this.#keys = new KeysApi({
+      member,
+      access,
+      bodies,
+      timers: options.timers,
+      scheduler: options.scheduler,
+    });
     this.#members = new MembersApi({ member, access, bodies, timers: options.timers });
     this.#stats = new StatsApi(options);
     this.#auth = new AuthApi({ accounts, access, changes, bodies, clusterId: member.clusterId });

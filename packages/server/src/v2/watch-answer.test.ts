@@ -1,23 +1,15 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { Timers } from "@kvorum/base";
+import { Scheduler, WorkQueue } from "@kvorum/base";
+import { ManualLoop } from "@kvorum/base/testing";
 import type { Keyspace, KeyspaceEvent } from "@kvorum/store";
 import type { HttpExchange } from "../http/exchange.ts";
-import { DeliveryQueue } from "./delivery-queue.ts";
-import { WatchAnswer } from "./watch-answer.ts";
+import { type Delivery, WatchAnswer } from "./watch-answer.ts";
 
 test("a long event is rendered in turns, and written whole before the next one", () => {
   const log: string[] = [];
-  let turn: (() => void) | null = null;
-  const timers = {
-    soon: (callback: () => void) => {
-      turn = callback;
-      return { cancel: () => {} };
-    },
-  } as Partial<Timers> as Timers;
-  let nowMs = 0;
-  // Each look at the clock ends a turn.
-  const queue = new DeliveryQueue({ timers, nowMs: () => (nowMs += 1000) });
+  const loop = new ManualLoop();
+  const queue = new WorkQueue<Delivery>(new Scheduler(loop, 0), "events", (deliver) => deliver());
   const exchange = {
     onGone: () => {},
     onDrain: () => {},
@@ -48,10 +40,9 @@ test("a long event is rendered in turns, and written whole before the next one",
   watch.start(keyspace, 0, () => {});
   watch.deliver(long);
   watch.deliver({} as KeyspaceEvent);
-  for (let run = turn as (() => void) | null; run !== null; run = turn) {
-    turn = null;
+  while (!loop.isIdle) {
     log.push("turn");
-    run();
+    loop.iterate();
   }
   assert.deepEqual(log, [
     "turn",

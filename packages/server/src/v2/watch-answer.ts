@@ -4,10 +4,13 @@
  * from the index after the last one it has seen.
  */
 
+import type { WorkQueue } from "@kvorum/base";
 import type { ByteText, Keyspace, KeyspaceEvent, KeyspaceWatch } from "@kvorum/store";
 import type { HttpExchange } from "../http/exchange.ts";
-import type { DeliveryQueue } from "./delivery-queue.ts";
 import { MAX_WAITING_EVENTS } from "./limits.ts";
+
+/** Performs one step of writing an event; returns true if more steps remain. */
+export type Delivery = () => boolean;
 
 export interface WatchAnswerOptions {
   readonly path: ByteText;
@@ -15,7 +18,8 @@ export interface WatchAnswerOptions {
   readonly isStream: boolean;
   /** The texts of an event, after some steps where it is long. */
   readonly render: (event: KeyspaceEvent) => readonly string[] | Generator<void, readonly string[]>;
-  readonly queue: DeliveryQueue;
+  /** Shared by all watchers, since one change can have ten thousand of them. */
+  readonly queue: WorkQueue<Delivery>;
   readonly ended: () => void;
 }
 
@@ -62,18 +66,16 @@ export class WatchAnswer implements KeyspaceWatch {
       return;
     }
     this.#queuedCount++;
-    this.#options.queue.add(() => this.#write(event));
-  }
-
-  #write(event: KeyspaceEvent): Iterator<void, void> | null {
-    const texts = this.#isOver ? [] : this.#options.render(event);
-    if ("next" in texts) return this.#writeAfter(texts);
-    this.#writeNow(texts);
-    return null;
-  }
-
-  *#writeAfter(rendering: Generator<void, readonly string[]>): Generator<void, void> {
-    this.#writeNow(yield* rendering);
+    const { queue, render } = this.#options;
+    let rendering: ReturnType<typeof render> | undefined;
+    queue.push(() => {
+      rendering ??= this.#isOver ? [] : render(event);
+      const step =
+        "next" in rendering ? rendering.next() : { done: true as const, value: rendering };
+      if (step.done === true) this.#writeNow(step.value);
+      return step.done !== true;
+    });
+    queue.post();
   }
 
   /** In one go: an end must not come in the middle of an event. */

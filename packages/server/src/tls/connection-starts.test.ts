@@ -1,0 +1,64 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ManualLoop, settled } from "@kvorum/base/testing";
+import { ConnectionStarts } from "./connection-starts.ts";
+import { MIN_HANDSHAKE_COST_MS } from "./limits.ts";
+
+function fixture() {
+  const loop = new ManualLoop();
+  const starts = new ConnectionStarts(loop, MIN_HANDSHAKE_COST_MS);
+  const started: number[] = [];
+  /** Ends the current iteration and returns the number of starts in the next one. */
+  const startsInNextIteration = (): number => {
+    const before = started.length;
+    loop.iterate();
+    return started.length - before;
+  };
+  return { loop, starts, started, startsInNextIteration };
+}
+
+test("ConnectionStarts starts a few connections per iteration, in order", () => {
+  const { loop, starts, started, startsInNextIteration } = fixture();
+  for (let i = 0; i < 12; i++) starts.run(() => started.push(i));
+  assert.equal(started.length, 4);
+  loop.iterate();
+  starts.run(() => started.push(12));
+  assert.equal(startsInNextIteration(), 4);
+  loop.drain();
+  assert.deepEqual(started, [...Array(13).keys()]);
+  starts.run(() => started.push(13));
+  assert.equal(started.at(-1), 13, "an idle queue starts synchronously");
+});
+
+test("ConnectionStarts starts fewer connections per iteration when they are slow", () => {
+  const { loop, starts, started, startsInNextIteration } = fixture();
+  for (let i = 0; i < 10; i++) {
+    starts.run(() => {
+      started.push(i);
+      loop.nowMs += 2;
+    });
+  }
+  assert.deepEqual(started, [0, 1]);
+  loop.iterate();
+  assert.deepEqual([startsInNextIteration(), startsInNextIteration()], [2, 2]);
+});
+
+test("ConnectionStarts charges the work that follows a start in a later tick", async () => {
+  const { loop, starts, started, startsInNextIteration } = fixture();
+  let tickMs = 0;
+  for (let i = 0; i < 40; i++) {
+    starts.run(() => {
+      started.push(i);
+      process.nextTick(() => {
+        loop.nowMs += tickMs;
+      });
+    });
+  }
+  loop.iterate();
+  const counts: number[] = [];
+  for (tickMs of [2.5, 100, 0.5]) {
+    await settled();
+    counts.push(startsInNextIteration());
+  }
+  assert.deepEqual(counts, [2, 1, 4]);
+});

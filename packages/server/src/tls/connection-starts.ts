@@ -1,0 +1,39 @@
+/**
+ * Starts TLS handshakes, or the first requests of plain connections, in arrival order as the scheduler's
+ * budget allows. Nothing is rejected here: the limits on connections and unfinished handshakes bound the
+ * queue. See docs/spec/reliability.md, section 8.
+ */
+
+import { nextTick } from "node:process";
+import { type EventLoop, Scheduler, WorkQueue } from "@kvorum/base";
+
+export class ConnectionStarts {
+  readonly #queue: WorkQueue<() => void>;
+
+  /** @param minCostMs - the least time to charge per start; it also covers the I/O that follows. */
+  constructor(loop: EventLoop, minCostMs: number) {
+    const { clock } = loop;
+    const scheduler = Scheduler.of(loop);
+    let costMs = 0;
+    let tickStartMs = 0;
+    this.#queue = new WorkQueue(scheduler, "connections", (start) => {
+      // Node.js processes the buffered bytes in a later tick, which the scheduler cannot measure. Ticks
+      // run in order, so these two enclose that work and provide the estimate for later starts.
+      nextTick(() => {
+        tickStartMs = clock.monotonicMs();
+      });
+      start();
+      nextTick(() => {
+        costMs = clock.monotonicMs() - tickStartMs;
+      });
+      scheduler.charge(Math.max(minCostMs, costMs));
+      return false;
+    });
+  }
+
+  /** Calls `start` synchronously or in a later event-loop iteration. */
+  run(start: () => void): void {
+    this.#queue.push(start);
+    this.#queue.run();
+  }
+}
