@@ -42,6 +42,11 @@ const lateParts = {
   "etcd-discovery": "etcd/dist/discovery/discover.js",
   "etcd-http-proxy": "etcd/dist/http-proxy/run-proxy.js",
   "etcd-proxy": "etcd/dist/proxy/run-proxy.js",
+  ...Object.fromEntries(
+    readdirSync(join(root, "packages", "extensions", "src"))
+      .filter((name) => existsSync(join(root, "packages", "extensions", "src", name, "start.ts")))
+      .map((name) => [`extension-${name}`, `extensions/dist/${name}/start.js`]),
+  ),
 };
 /** Bundles for others: what runs on threads of its own, and what only some commands of etcdctl need. */
 const parts = {

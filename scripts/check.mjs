@@ -38,9 +38,14 @@ const layers = {
       "names",
     ],
   },
+  // Only the packages that compose a member may import this one.
+  extensions: {
+    pure: false,
+    imports: ["base", "proto", "http2", "client", "library", "member", "server", "telemetry"],
+  },
   "test-server": {
     pure: false,
-    imports: ["base", "http2", "library", "peer", "server", "storage", "telemetry"],
+    imports: ["base", "extensions", "http2", "library", "peer", "server", "storage", "telemetry"],
   },
   "command-line": { pure: false, imports: ["base", "proto"] },
   proxy: {
@@ -52,6 +57,7 @@ const layers = {
     imports: [
       ...["base", "proto", "http2", "peer", "telemetry", "member", "server", "client", "proxy"],
       "command-line",
+      "extensions",
     ],
   },
   etcdctl: {

@@ -3,6 +3,7 @@
 
 import { isAbsolute } from "node:path";
 
+// biome-ignore lint/style/noDefaultExport: the test runner loads the default export
 export default async function* countTests(events) {
   const counts = { passed: 0, failed: 0, skipped: 0 };
   for await (const { type, data } of events) {

@@ -9,7 +9,9 @@ import { releaseTime } from "./tar.mjs";
 
 const compiled = (path) => import(pathToFileURL(join(root, "packages", path)).href);
 const { defaultText } = await compiled("command-line/dist/help.js");
-const { describeFlag, flagsByGroup } = await compiled("server/dist/command/help.js");
+const { extensions } = await compiled("extensions/dist/index.js");
+const { flagsOf } = await compiled("server/dist/extensions/index.js");
+const { flagsByGroup } = await compiled("server/dist/command/help.js");
 const { root: proxies } = await compiled("proxy/dist/command/command-table.js");
 const { root: etcdctl } = await compiled("etcdctl/dist/command-table.js");
 const { globalFlags: etcdctlFlags } = await compiled("etcdctl/dist/global-flags.js");
@@ -24,12 +26,11 @@ for (const [name, write] of Object.entries(pages)) {
 }
 
 function etcdPage() {
-  const flags = [...flagsByGroup()].flatMap(([group, names]) => [
+  const flags = [...flagsByGroup(flagsOf(extensions))].flatMap(([group, described]) => [
     `.SS ${roff(group)}`,
-    ...names.flatMap((name) => {
-      const { defaultValue, meaning, variable } = describeFlag(name);
-      return entry(`--${name} '${defaultValue}'`, `${meaning} [${variable}]`);
-    }),
+    ...described.flatMap(({ name, defaultValue, meaning, variable }) =>
+      entry(`--${name} '${defaultValue}'`, `${meaning} [${variable}]`),
+    ),
   ]);
   return page("etcd", "a durable, linearizable key-value store", [
     section("SYNOPSIS"),

@@ -1,6 +1,6 @@
 /** The client that programs use: one for a process and a cluster. */
 
-import { type Client, findEndpoints, systemClock, systemTimers } from "@kvorum/client";
+import { Client, findEndpoints } from "@kvorum/client";
 import { Accounts } from "./accounts.ts";
 import { Cluster } from "./cluster.ts";
 import { textCodec } from "./codecs.ts";
@@ -18,10 +18,14 @@ export class Etcd extends Store<string> {
    *
    * @param options - endpoints, or everything; by default `localhost:2379`.
    */
-  constructor(options: string | readonly string[] | EtcdOptions = {}) {
-    const all = isEndpoints(options) ? { endpoints: options } : options;
-    const client = createClient(all);
-    const ports = { clock: systemClock, timers: systemTimers };
+  constructor(options?: string | readonly string[] | EtcdOptions);
+  /** @internal Wraps an existing client, such as the in-process client of an extension. */
+  constructor(client: Client);
+  constructor(options: string | readonly string[] | EtcdOptions | Client = {}) {
+    const isClient = options instanceof Client;
+    const all = isClient ? {} : isEndpoints(options) ? { endpoints: options } : options;
+    const client = isClient ? options : createClient(all);
+    const ports = { clock: client.clock, timers: client.timers };
     const shared: Shared = { client, ports };
     super(shared, new KeySpace().below(all.namespace ?? ""), textCodec);
     this.#client = client;

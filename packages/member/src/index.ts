@@ -13,7 +13,7 @@ export type {
   Proposing,
   Reading,
 } from "./interfaces.ts";
-export { EntryTimes } from "./log/entry-times.ts";
+export { type EntryPhases, EntryTimes } from "./log/entry-times.ts";
 export type { Waiter } from "./log/pending-requests.ts";
 export { RequestIds } from "./log/request-ids.ts";
 export { Member, type MemberEvents, type MemberStatus } from "./member.ts";

@@ -12,22 +12,22 @@ import type { ServerConfig } from "./config/server-config.ts";
 import { Gateway } from "./gateway/gateway.ts";
 import { GatewayWebSockets } from "./gateway/web-socket.ts";
 import type { AccessRules } from "./http/access-layer.ts";
-import type { ProcessView } from "./http/debug-vars.ts";
+import { answerDebugVars, type ProcessView } from "./http/debug-vars.ts";
 import {
   clientFrontend,
   clientUpgrade,
   type HttpHandler,
   metricsFrontend,
   peerFrontend,
-  type SubtreeHandler,
 } from "./http/frontends.ts";
 import { HealthEndpoints } from "./http/health.ts";
 import { HttpEndpoint } from "./http/http-endpoint.ts";
 import { MAX_QUEUED_OUTPUT_BYTES } from "./http/limits.ts";
 import type { MemberProbe } from "./http/member-probe.ts";
 import { MetricsEndpoint } from "./http/metrics-endpoint.ts";
+import type { RouteHandler, RouteTable } from "./http/route-table.ts";
+import { answerVersion } from "./http/version-answer.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
-import { createPprof } from "./profiling/pprof.ts";
 import { CallLog } from "./services/slow-calls.ts";
 
 /** What the gRPC receive limit adds to --max-request-bytes. */
@@ -39,7 +39,6 @@ export interface HttpEdgesOptions {
     | "warningUnaryRequestDurationMs"
     | "maxRequestBytes"
     | "enableGrpcGateway"
-    | "enablePprof"
     | "hostWhitelist"
     | "corsOrigins"
     | "clientTls"
@@ -52,10 +51,8 @@ export interface HttpEdgesOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Logger;
-  /** The v2 API; null when it is switched off. */
-  readonly v2?: SubtreeHandler | null;
-  /** Instead of this package's own /debug/pprof/, which is there with --enable-pprof. */
-  readonly pprof?: SubtreeHandler | null;
+  /** Contains the routes of the v2 API and of extensions. The built-in routes are added to it. */
+  readonly httpRoutes: RouteTable;
   /** The peer protocol: answers a request on a peer listener, or gives false. */
   readonly peer: (request: IncomingMessage, response: ServerResponse) => boolean;
   /** A call through the gateway ended; for latency histograms. */
@@ -88,18 +85,14 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpEdges {
     isAuthEnabled: () => probe.isAuthEnabled(),
   };
   const gateway = config.enableGrpcGateway ? createGateway(options) : null;
-  const handleGateway: SubtreeHandler | null =
+  const handleGateway: RouteHandler | null =
     gateway === null ? null : (exchange, path) => gateway.handle(exchange, path);
-  const clientHandler = clientFrontend({
-    probe,
-    access,
-    health,
-    metrics,
-    process: options.process,
-    gateway: handleGateway,
-    v2: options.v2 ?? null,
-    pprof: options.pprof ?? (config.enablePprof ? ownPprof(options) : null),
-  });
+  const routes = options.httpRoutes;
+  routes.add("/version", (exchange) => answerVersion(exchange, probe));
+  routes.add("/metrics", (exchange) => metrics.answer(exchange));
+  routes.add("/debug/vars", (exchange) => answerDebugVars(exchange, probe, options.process));
+  if (handleGateway !== null) routes.add("/v3/", handleGateway);
+  const clientHandler = clientFrontend({ access, health, routes });
   const upgrade =
     gateway === null || handleGateway === null
       ? null
@@ -127,10 +120,6 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpEdges {
     clientHandler,
     gateway,
   };
-}
-
-function ownPprof({ process, timers }: HttpEdgesOptions): SubtreeHandler {
-  return createPprof({ commandLine: process.commandLine, timers });
 }
 
 function createGateway(options: HttpEdgesOptions): Gateway {

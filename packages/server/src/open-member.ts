@@ -18,12 +18,11 @@ import { bcryptHasher } from "./auth/passwords.ts";
 import type { TokenAuthority } from "./auth/signed-tokens.ts";
 import { toMemberSettings } from "./config/member-settings.ts";
 import type { ServerConfig } from "./config/server-config.ts";
-import { GrpcMember } from "./member/grpc-member.ts";
+import { GrpcMember, type MemberWorld } from "./member/grpc-member.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
 import { peerMetrics } from "./metrics/peer-metrics.ts";
 import type { Ports } from "./server-ports.ts";
 import type { MemberTls } from "./tls/create-tls.ts";
-import type { RequestTracing } from "./tracing/request-tracing.ts";
 
 export interface OpenedMember {
   readonly member: GrpcMember;
@@ -39,7 +38,7 @@ export interface MemberSurroundings {
   /** Null: tokens come from the log. */
   readonly tokens: TokenAuthority | null;
   readonly names: AddressBook;
-  readonly tracing: RequestTracing | null;
+  readonly proposalHooks: Pick<MemberWorld, "entryTimes" | "wrapWaiter">;
   /** Takes what ended the member. */
   readonly report: (error: unknown) => void;
 }
@@ -48,7 +47,7 @@ export async function openMember(
   config: ServerConfig,
   logger: Logger,
   ports: Ports,
-  { metrics, bootstrap, tls, tokens, names, tracing, report }: MemberSurroundings,
+  { metrics, bootstrap, tls, tokens, names, proposalHooks, report }: MemberSurroundings,
 ): Promise<OpenedMember> {
   // Node seeds it from the system's entropy. `node:crypto` would have to be loaded for no more.
   const newSeed = (): number => Math.floor(Math.random() * 2 ** 32);
@@ -77,8 +76,7 @@ export async function openMember(
       hashSeed: newSeed(),
       passwordHasher: bcryptHasher({ cost: config.bcryptCost }),
       tokens,
-      entryTimes: tracing?.entryTimes,
-      traceWaiter: tracing === null ? undefined : (...asked) => tracing.waiterOf(...asked),
+      ...proposalHooks,
       fileSystem,
       engine,
       readers: threadReaders(ports),

@@ -4,11 +4,14 @@ import type { Clock, Timers } from "@kvorum/base";
 import type { PeerRequests, PeerTransport } from "@kvorum/peer";
 import type { BackendEngine, FileSystem } from "@kvorum/storage";
 import type { Discover } from "./cluster/discovery.ts";
+import type { Extension } from "./extensions/extension.ts";
 
 /** What of the surroundings a program may bring itself. */
 export interface Ports {
   readonly clock: Clock;
   readonly timers: Timers;
+  /** Must be the list that was passed to `decideStart`. */
+  readonly extensions?: readonly Extension[];
   /** Without it, settings that ask for discovery are refused. */
   readonly discover?: Discover;
   /** Where the data lies; by default on the machine's disk. */

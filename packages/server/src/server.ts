@@ -11,7 +11,13 @@
 import { readFileSync, realpathSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Scheduler } from "@kvorum/base";
-import { Http2Server, type HttpCall, systemClock, systemTimers } from "@kvorum/http2";
+import {
+  type GrpcRoutes,
+  Http2Server,
+  type HttpCall,
+  systemClock,
+  systemTimers,
+} from "@kvorum/http2";
 import { type Bootstrap, OutdatedRelease, peerServices } from "@kvorum/member";
 import { AddressBook } from "@kvorum/names";
 import { PeerRequestHandler } from "@kvorum/peer";
@@ -28,14 +34,16 @@ import { dataDirectoryRefusal } from "./config/data-directory-kind.ts";
 import { type FeatureGate, featureGates } from "./config/feature-gates.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { logSettings } from "./config/settings-log.ts";
-import type { SubtreeHandler } from "./http/frontends.ts";
+import { ExtensionRuntime } from "./extensions/extension-runtime.ts";
 import { Http2Exchange } from "./http/http2-exchange.ts";
+import { notFound } from "./http/plain-answer.ts";
 import { memberProbe } from "./http/probe.ts";
+import { RouteTable } from "./http/route-table.ts";
 import { createHttpEdges, type HttpEdges, type HttpEdgesOptions } from "./http-edges.ts";
 import type { ClientListener } from "./listeners/client-listener.ts";
 import { createListeners, type Listeners } from "./listeners/listeners.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
-import { createServerMetrics, type ServerMetrics } from "./metrics/families.ts";
+import { createServerMetrics } from "./metrics/families.ts";
 import { GrpcMetrics } from "./metrics/grpc-metrics.ts";
 import { watchLoop } from "./metrics/loop-watch.ts";
 import {
@@ -44,16 +52,15 @@ import {
   registerProcessMetrics,
 } from "./metrics/process-metrics.ts";
 import { wireMetrics } from "./metrics-wiring.ts";
-import { openMember } from "./open-member.ts";
+import { type OpenedMember, openMember } from "./open-member.ts";
 import { lockMappedFile, SystemCallError } from "./process/c-library.ts";
 import type { Ports } from "./server-ports.ts";
-import { createServices, type Services } from "./services/index.ts";
+import { createServices } from "./services/index.ts";
 import { CallLog } from "./services/slow-calls.ts";
 import { shutDown } from "./shutdown.ts";
 import { PANIC_EXIT_CODE, StartRefused } from "./start-refused.ts";
 import { createTls, type MemberTls, type TlsPorts, TlsRefused } from "./tls/create-tls.ts";
-import { RequestTracing } from "./tracing/request-tracing.ts";
-import { V2Api } from "./v2/v2-api.ts";
+import { V2_ROUTES, V2Api } from "./v2/v2-api.ts";
 
 /** A request may be that much larger on the wire than the log entry it becomes. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
@@ -203,16 +210,33 @@ async function serve(
   const grpc = new GrpcMetrics(registry, { extensive: config.extensiveMetrics });
   registerProcessMetrics(registry);
   const ended = failureReport();
-  const tracing = openTracing(config, logger, ports, { names, metrics });
-  const opened = await openMember(config, logger, ports, {
-    metrics,
-    bootstrap,
-    tls,
-    tokens,
-    names,
-    tracing,
-    report: ended.report,
+  const httpRoutes = new RouteTable();
+  const extensions = new ExtensionRuntime({
+    config,
+    logger,
+    clock: ports.clock,
+    timers: ports.timers,
+    lookup: names.lookup,
+    registry,
+    failures: metrics.extensionFailures,
+    httpRoutes,
   });
+  let opened: OpenedMember;
+  try {
+    await startExtensions(extensions, logger, ports);
+    opened = await openMember(config, logger, ports, {
+      metrics,
+      bootstrap,
+      tls,
+      tokens,
+      names,
+      proposalHooks: extensions.proposalHooks(),
+      report: ended.report,
+    });
+  } catch (error) {
+    await extensions.stop();
+    throw error;
+  }
   const { member, transport } = opened;
   let hasStopped: Promise<void> | null = null;
   try {
@@ -228,9 +252,9 @@ async function serve(
       tokenPrefix: randomTokenPrefix,
       tokens,
       runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
-      routes: tracing?.routes,
     });
-    const http2 = createHttp2(config, logger, ports, services, member, {
+    const routes = extensions.attach(member, services.routes);
+    const http2 = createHttp2(config, logger, ports, routes, member, {
       grpc,
       // Over HTTP/2 by ALPN; a port for gRPC alone serves nothing else.
       onHttpRequest:
@@ -255,11 +279,17 @@ async function serve(
           trustsCertificates: config.clientTls.clientCertAuth,
         })
       : null;
-    const edges = createEdges(config, logger, ports, services, member, {
+    if (v2 !== null) {
+      const handler = extensions.intercepted("v2", (...request) => v2.handle(...request));
+      for (const pattern of V2_ROUTES) httpRoutes.add(pattern, handler);
+      // Unlike other prefixes, etcd does not redirect this one.
+      httpRoutes.add("/v2", notFound);
+    }
+    const edges = createEdges(config, logger, ports, routes, member, {
       registry,
       metrics,
       grpc,
-      v2: v2 === null ? null : (exchange, path, query) => v2.handle(exchange, path, query),
+      httpRoutes,
       peer: (request, response) =>
         transport.handle(request, response) || requests.handle(request, response),
     });
@@ -268,7 +298,7 @@ async function serve(
       metrics,
       grpc,
       member,
-      routes: services.routes,
+      routes,
       http2,
       gateway: edges.gateway,
       watchStreams: services.watchStreams,
@@ -295,6 +325,7 @@ async function serve(
     if (!member.hasLeader) ports.awaitingLeader?.();
     await started;
     routeClients(logger, listeners, http2, edges);
+    extensions.setReady();
     const stopWatching = watchLoop(member.loopHolds, { ...ports, files: linuxFiles });
     const stop = (): Promise<void> => {
       stopWatching();
@@ -307,7 +338,7 @@ async function serve(
         member,
         services,
         v2,
-        tracing,
+        extensions,
         timers: ports.timers,
         closePeerRequests: opened.closePeerRequests,
       });
@@ -321,26 +352,26 @@ async function serve(
     };
   } catch (error) {
     opened.closePeerRequests();
-    await Promise.all([member.stop(), tracing?.close()]);
+    await extensions.stop();
+    await member.stop();
     if (error instanceof OutdatedRelease) throw new StartRefused(error.message, PANIC_EXIT_CODE);
     throw error;
   }
 }
 
-function openTracing(
-  { tracing: settings }: ServerConfig,
+/** @throws StartRefused, logged */
+async function startExtensions(
+  runtime: ExtensionRuntime,
   logger: Logger,
-  ports: Ports,
-  { names, metrics }: { readonly names: AddressBook; readonly metrics: ServerMetrics },
-): RequestTracing | null {
-  if (settings === null) return null;
-  return new RequestTracing({
-    ...ports,
-    settings,
-    names,
-    logger,
-    dropped: metrics.traceSpansDropped,
-  });
+  { extensions = [] }: Ports,
+): Promise<void> {
+  try {
+    await runtime.start(extensions);
+  } catch (error) {
+    const message = error instanceof Error ? error.message : String(error);
+    logger.fatal("failed to start extension", { error: message });
+    throw new StartRefused(message);
+  }
 }
 
 function failureReport(): { failure: Promise<unknown>; report: (error: unknown) => void } {
@@ -355,12 +386,12 @@ function createHttp2(
   config: ServerConfig,
   logger: Logger,
   ports: Ports,
-  services: Services,
+  routes: GrpcRoutes,
   member: GrpcMember,
   { grpc, onHttpRequest }: { grpc: GrpcMetrics; onHttpRequest: ((call: HttpCall) => void) | null },
 ): Http2Server {
   return new Http2Server({
-    routes: services.routes,
+    routes,
     ...ports,
     ...(onHttpRequest === null ? {} : { onHttpRequest }),
     servesPlainHttp: false,
@@ -392,23 +423,22 @@ function createEdges(
   config: ServerConfig,
   logger: Logger,
   ports: Ports,
-  services: Services,
+  routes: GrpcRoutes,
   member: GrpcMember,
   {
     registry,
     metrics,
     grpc,
     peer,
-    v2,
-  }: Pick<HttpEdgesOptions, "registry" | "metrics" | "peer"> & {
+    httpRoutes,
+  }: Pick<HttpEdgesOptions, "registry" | "metrics" | "peer" | "httpRoutes"> & {
     grpc: GrpcMetrics;
-    v2: SubtreeHandler | null;
   },
 ): HttpEdges {
   return createHttpEdges({
     config,
     probe: memberProbe(member),
-    routes: services.routes,
+    routes,
     registry,
     metrics,
     process: {
@@ -418,9 +448,8 @@ function createEdges(
     },
     ...ports,
     log: logger,
-    pprof: null,
     peer,
-    v2,
+    httpRoutes,
     handlerFailed: (path, error) => member.fail(new HandlerError(path, error)),
     ...(config.extensiveMetrics
       ? { callEnded: (path, _status, durationMs) => grpc.observe(path, durationMs) }

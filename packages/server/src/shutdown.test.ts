@@ -15,7 +15,7 @@ function serverParts(
     config: { name: "a", dataDir: "a", initialAdvertisePeerUrls: [], advertiseClientUrls: [] },
     logger: { info() {} },
     timers,
-    tracing: null,
+    extensions: { beginShutdown() {}, async stop() {} },
     closePeerRequests() {},
     listeners: { all: [], peer: [] },
     http2: { shutdown: nothing },

@@ -8,11 +8,11 @@ import type { Http2Server } from "@kvorum/http2";
 import { memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "./config/server-config.ts";
+import type { ExtensionRuntime } from "./extensions/extension-runtime.ts";
 import type { HttpEdges } from "./http-edges.ts";
 import type { Listeners } from "./listeners/listeners.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
 import type { Services } from "./services/index.ts";
-import type { RequestTracing } from "./tracing/request-tracing.ts";
 import type { V2Api } from "./v2/v2-api.ts";
 
 export interface ServerParts {
@@ -26,8 +26,7 @@ export interface ServerParts {
   readonly services: Services;
   /** Null where it is switched off. */
   readonly v2: V2Api | null;
-  /** Null where nothing is traced. */
-  readonly tracing: Pick<RequestTracing, "close"> | null;
+  readonly extensions: Pick<ExtensionRuntime, "beginShutdown" | "stop">;
   readonly closePeerRequests: () => void;
 }
 
@@ -41,6 +40,7 @@ export async function shutDown(parts: ServerParts): Promise<void> {
     "advertise-client-urls": config.advertiseClientUrls.map((url) => url.text),
   };
   logger.info("closing etcd server", names);
+  parts.extensions.beginShutdown();
   const clientFacing = listeners.all.filter((listener) => !listeners.peer.includes(listener));
   await Promise.all(clientFacing.map((listener) => listener.close()));
   edges.client.endConnections();
@@ -59,10 +59,11 @@ export async function shutDown(parts: ServerParts): Promise<void> {
   parts.v2?.close();
   parts.services.endStreams();
   await drained;
+  await parts.extensions.stop();
   await Promise.all(listeners.peer.map((listener) => listener.close()));
   closePeerRequests();
   parts.services.stop();
-  await Promise.all([member.stop(), parts.tracing?.close()]);
+  await member.stop();
   // Streams of other members would hold it open; they know by now that this one is gone.
   await edges.peer.close(0, (delayMs, callback) => timers.after(delayMs, callback));
   logger.info("closed etcd server", names);

@@ -13,5 +13,16 @@ export {
 } from "./metrics/exposition.ts";
 export { Counter, Gauge, Histogram, Labelled } from "./metrics/instruments.ts";
 export { type HoldCause, LoopHolds } from "./metrics/loop-holds.ts";
+export {
+  type CounterSpec,
+  counter,
+  createMetrics,
+  type GaugeSpec,
+  gauge,
+  type HistogramSpec,
+  histogram,
+  type Metrics,
+  type MetricTable,
+} from "./metrics/metric-table.ts";
 export { EXPOSITION_CONTENT_TYPE, MetricsRegistry } from "./metrics/registry.ts";
 export { ServiceManager, type ServiceManagerPorts } from "./supervision/service-manager.ts";

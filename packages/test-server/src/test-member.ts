@@ -1,5 +1,6 @@
 /** One member of a test's cluster: the production server on memory, behind an address that stays. */
 
+import { extensions } from "@kvorum/extensions";
 import {
   decideStart,
   type RunningServer,
@@ -58,6 +59,7 @@ export class TestMember {
     const server = await startServer(this.#config(), this.#logger(), {
       clock: this.#time,
       timers: this.#time,
+      extensions,
       storage: this.#storage,
       peers: links.of(name),
     });
@@ -96,6 +98,7 @@ export class TestMember {
     const decision = decideStart({
       argv: ["etcd", ...flags.map(([name, value]) => `--${name}=${value}`)],
       environment: {},
+      extensions,
       platform: { operatingSystem: "linux", goArchitecture: "amd64", nodeVersion: process.version },
       clock: this.#time,
       timers: this.#time,

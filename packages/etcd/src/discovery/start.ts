@@ -1,5 +1,6 @@
 /** Starts a server in this process that can also find its cluster by discovery. */
 
+import { extensions } from "@kvorum/extensions";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import { type Ports, type RunningServer, type ServerConfig, startServer } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
@@ -12,6 +13,7 @@ export function startWithDiscovery(
 ): Promise<RunningServer> {
   return startServer(config, log, {
     ...ports,
+    extensions,
     clock: systemClock,
     timers: systemTimers,
     // Loaded where it is needed: few starts are.

@@ -2,15 +2,17 @@
 
 import { readFileSync } from "node:fs";
 import { endianness } from "node:os";
+import { extensions } from "@kvorum/extensions";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import { type decideStart, goArchitecture } from "@kvorum/server";
 import { defaultRouteAddress } from "./default-route.ts";
 
 export function processSurroundings(): Pick<
   Parameters<typeof decideStart>[0],
-  "platform" | "clock" | "timers" | "readFile" | "defaultHost"
+  "extensions" | "platform" | "clock" | "timers" | "readFile" | "defaultHost"
 > {
   return {
+    extensions,
     platform: {
       operatingSystem: process.platform,
       goArchitecture: goArchitecture(process.arch, endianness()),

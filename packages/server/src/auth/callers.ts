@@ -7,7 +7,7 @@
  * ever gave out is known here. A signed token (--auth-token=jwt) is judged by itself.
  */
 
-import type { CallContext } from "@kvorum/http2";
+import type { CallContext, Peer } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
 import { type Auth, type Caller, tokenIndex } from "@kvorum/store";
 import { MAX_NAMED_CALLERS } from "./limits.ts";
@@ -15,6 +15,9 @@ import type { TokenAuthority } from "./signed-tokens.ts";
 
 const BEARER = "Bearer ";
 const NOBODY: Caller = { username: "", authRevision: 0 };
+
+/** The member itself, which has every permission, or a user who has already been authenticated. */
+export type Identity = "system" | { readonly user: string };
 
 export interface CallersOptions {
   readonly auth: Auth;
@@ -34,8 +37,8 @@ export class Callers {
   /** Callers of the current auth revision by name, so that a busy one costs no object a call. */
   readonly #named = new Map<string, Caller>();
   #namedRevision = 0;
-  /** Calls that the member itself makes. */
-  readonly #own = new WeakSet<CallContext>();
+  /** The identities of local calls. A peer on the network never has one. */
+  readonly #assigned = new WeakMap<Peer, Identity>();
 
   constructor(options: CallersOptions) {
     this.#options = options;
@@ -43,9 +46,9 @@ export class Callers {
     this.#tokens = options.tokens ?? null;
   }
 
-  /** The call is the member's own, which may do everything, whoever caused it. */
-  trust(call: CallContext): void {
-    this.#own.add(call);
+  /** Makes the local calls of `peer` run as `identity`, regardless of their metadata. */
+  assign(peer: Peer, identity: Identity): void {
+    this.#assigned.set(peer, identity);
   }
 
   /** The token of the call is one that this member may not have heard of yet. */
@@ -65,7 +68,9 @@ export class Callers {
   of(call: CallContext): Caller | null {
     const auth = this.#auth;
     if (!auth.isEnabled) return null;
-    if (this.#own.has(call)) return auth.rootCaller;
+    const assigned = this.#assigned.get(call.peer);
+    if (assigned === "system") return auth.rootCaller;
+    if (assigned !== undefined) return this.#byName(assigned.user);
     const token = tokenOf(call);
     if (token !== undefined) {
       if (this.#tokens !== null) return this.#tokens.callerOf(token);

@@ -1,13 +1,7 @@
 /** The texts of --help: a short usage for stderr, the list of all flags for stdout. */
 
 import type { FlagKind } from "../config/flag-kinds.ts";
-import {
-  environmentName,
-  type FlagGroup,
-  type FlagName,
-  flagNames,
-  serverFlags,
-} from "../config/flags.ts";
+import { environmentName, type FlagTable, serverFlags } from "../config/flags.ts";
 import { formatDurationMs } from "../config/go-values.ts";
 import { joinUrls, type ServerUrl } from "../config/server-url.ts";
 
@@ -32,43 +26,41 @@ export const usageText = `Usage:
     Run the gRPC proxy.
 `;
 
-export function flagsText(): string {
+export function flagsText(extensionFlags: FlagTable = {}): string {
   let text = "";
-  for (const [group, names] of flagsByGroup()) {
-    const lines = names.map((name) => {
-      const { defaultValue, meaning, variable } = describeFlag(name);
-      return `  --${name} '${defaultValue}'\n    ${meaning} [${variable}]\n`;
-    });
+  for (const [group, flags] of flagsByGroup(extensionFlags)) {
+    const lines = flags.map(
+      ({ name, defaultValue, meaning, variable }) =>
+        `  --${name} '${defaultValue}'\n    ${meaning} [${variable}]\n`,
+    );
     text += `${group}:\n${lines.join("")}\n`;
   }
   return text;
 }
 
-export function flagsByGroup(): ReadonlyMap<FlagGroup, readonly FlagName[]> {
-  const groups = new Map<FlagGroup, FlagName[]>();
-  for (const name of flagNames) {
-    const { group } = serverFlags[name];
-    const names = groups.get(group);
-    if (names === undefined) groups.set(group, [name]);
-    else names.push(name);
-  }
-  return groups;
-}
-
 export interface FlagDescription {
+  readonly name: string;
   readonly defaultValue: string;
   readonly meaning: string;
-  /** Of the environment. */
+  /** The environment variable that sets the flag. */
   readonly variable: string;
 }
 
-export function describeFlag(name: FlagName): FlagDescription {
-  const { kind, initial, help, deprecated } = serverFlags[name];
-  return {
-    defaultValue: defaultText(kind, initial),
-    meaning: deprecated === null ? help : `${help} (deprecated)`,
-    variable: environmentName(name),
-  };
+export function flagsByGroup(
+  extensionFlags: FlagTable = {},
+): ReadonlyMap<string, readonly FlagDescription[]> {
+  const groups = new Map<string, FlagDescription[]>();
+  for (const [name, spec] of Object.entries({ ...serverFlags, ...extensionFlags })) {
+    const { group, kind, initial, help, deprecated } = spec;
+    const description = {
+      name,
+      defaultValue: defaultText(kind, initial),
+      meaning: deprecated === null ? help : `${help} (deprecated)`,
+      variable: environmentName(name),
+    };
+    groups.set(group, [...(groups.get(group) ?? []), description]);
+  }
+  return groups;
 }
 
 function defaultText(kind: FlagKind, initial: unknown): string {

@@ -33,6 +33,8 @@ import { readLogSettings } from "../config/log-settings.ts";
 import { type ServerConfig, toServerConfig } from "../config/server-config.ts";
 import { ignoredTlsWarnings, startRefusal } from "../config/start-checks.ts";
 import { unsupportedRefusal } from "../config/unsupported.ts";
+import type { Extension } from "../extensions/extension.ts";
+import { flagsOf, validateExtensions } from "../extensions/settings.ts";
 import { type Platform, supportedArchitectures, versionText } from "../version.ts";
 import { flagsText, usageText } from "./help.ts";
 
@@ -51,6 +53,8 @@ export interface CommandContext {
   readonly logFileMode?: number;
   /** The address of the default route, or null; called at most once. */
   readonly defaultHost: () => string | null;
+  /** Their flags are accepted and validated in addition to the server's. */
+  readonly extensions?: readonly Extension[];
   /** Stands in for stderr and for all outputs; for tests. */
   readonly sink?: LogSink;
 }
@@ -121,11 +125,12 @@ function collect(context: CommandContext, early: Logger): Collected | StartDecis
     context.writeStderr(`Error: etcd ${words[0]} is not supported by this build\n`);
     return exit(1);
   }
-  const parsed = parseArguments(words);
+  const extensionFlags = flagsOf(context.extensions ?? []);
+  const parsed = parseArguments(words, extensionFlags);
   switch (parsed.outcome) {
     case "help":
       context.writeStderr(usageText);
-      context.writeStdout(flagsText());
+      context.writeStdout(flagsText(extensionFlags));
       return exit(0);
     case "error":
       context.writeStderr(`${parsed.message}\n${usageText}`);
@@ -159,7 +164,7 @@ function collectFile(
 ): Collected | StartDecision {
   let fromFile: SettingsDraft;
   try {
-    fromFile = readConfigFile(path, context.readFile);
+    fromFile = readConfigFile(path, context.readFile, draft.extensionFlags);
     emit(early, fromFile.settle());
   } catch (error) {
     if (error instanceof ValueError) return { draft, fromFile: true, refusal: error.message };
@@ -269,7 +274,7 @@ function judge(
   log.info("Running: ", { args: shownArguments });
   const host = adjustAdvertised(draft, context.defaultHost());
   if (host !== null) log.info("detected default host for advertise", { host });
-  const config = toServerConfig(draft.settings);
+  const config = { ...toServerConfig(draft.settings), extensionFlags: draft.extensionValues };
   if (draft.settings["data-dir"] === "") {
     log.warn("'data-dir' was empty; using default", { "data-dir": config.dataDir });
   }
@@ -277,6 +282,11 @@ function judge(
   if (started !== null) {
     emit(log, started.before);
     log.fatal("discovery failed", { error: started.refusal });
+    return exit(1);
+  }
+  const extensionError = validateExtensions(context.extensions ?? [], config);
+  if (extensionError !== null) {
+    log.warn("failed to verify flags", { error: extensionError });
     return exit(1);
   }
   for (const [message, url] of ignoredTlsWarnings(config)) log.warn(message, { url });

@@ -5,6 +5,7 @@
 
 import { quoteText, ValueError } from "@kvorum/base";
 import { SettingsDraft } from "./draft.ts";
+import type { FlagTable } from "./flags.ts";
 
 export type ParsedArguments =
   /** All flags were good; `words` is what followed them. */
@@ -13,8 +14,11 @@ export type ParsedArguments =
   | { readonly outcome: "error"; readonly message: string };
 
 /** Parses the arguments behind the program's name. */
-export function parseArguments(argv: readonly string[]): ParsedArguments {
-  const draft = new SettingsDraft();
+export function parseArguments(
+  argv: readonly string[],
+  extensionFlags: FlagTable = {},
+): ParsedArguments {
+  const draft = new SettingsDraft(extensionFlags);
   let position = 0;
   while (position < argv.length) {
     const argument = argv[position]!;
@@ -27,7 +31,7 @@ export function parseArguments(argv: readonly string[]): ParsedArguments {
     }
     const equals = body.indexOf("=");
     const name = equals < 0 ? body : body.slice(0, equals);
-    const kind = SettingsDraft.kindOf(name);
+    const kind = draft.kindOf(name);
     if (kind === null) {
       if (name === "help" || name === "h") return { outcome: "help" };
       return failed(`flag provided but not defined: -${name}`);

@@ -12,7 +12,7 @@ import { type Section, sectionPath, sections } from "./config-sections.ts";
 import { applyValue, typeMismatch } from "./config-values.ts";
 import { parseYaml } from "./config-yaml.ts";
 import { type Notice, SettingsDraft } from "./draft.ts";
-import { type FlagName, flagNames, isFlagName } from "./flags.ts";
+import { type FlagName, type FlagTable, flagNames, isFlagName } from "./flags.ts";
 import { olderFlags } from "./older-flags.ts";
 
 const MAX_FILE_BYTES = 4 * 1024 * 1024;
@@ -38,7 +38,11 @@ const disablesVerification: ReadonlySet<string> = new Set<FlagName>([
 export type ReadFile = (path: string) => Uint8Array;
 
 /** @throws ConfigFileError */
-export function readConfigFile(path: string, readFile: ReadFile): SettingsDraft {
+export function readConfigFile(
+  path: string,
+  readFile: ReadFile,
+  extensionFlags: FlagTable = {},
+): SettingsDraft {
   let bytes: Uint8Array;
   try {
     bytes = readFile(path);
@@ -55,12 +59,12 @@ export function readConfigFile(path: string, readFile: ReadFile): SettingsDraft 
     if (!(error instanceof ValueError)) throw error;
     throw new ConfigFileError(`configuration file ${path}: ${error.message}`);
   }
-  return parseConfigFile(text);
+  return parseConfigFile(text, extensionFlags);
 }
 
 /** @throws ConfigFileError */
-export function parseConfigFile(text: string): SettingsDraft {
-  const draft = new SettingsDraft();
+export function parseConfigFile(text: string, extensionFlags: FlagTable = {}): SettingsDraft {
+  const draft = new SettingsDraft(extensionFlags);
   const content = parseYaml(text);
   if (content === null) return draft;
   const entries = entriesOf(content, "config", "embed.configYAML");
@@ -72,9 +76,9 @@ export function parseConfigFile(text: string): SettingsDraft {
   const setBySection = new Set(flagNames.filter((name) => draft.isSet(name)));
   for (const { key, written, value } of entries) {
     if (Object.hasOwn(sections, key)) continue;
-    const name = flagOfKey(key);
+    const name = Object.hasOwn(extensionFlags, key) ? key : flagOfKey(key);
     if (name === null) {
-      const known = [...flagNames, ...Object.keys(sections)];
+      const known = [...flagNames, ...Object.keys(extensionFlags), ...Object.keys(sections)];
       draft.notices.push(unknownKey(written, [], known));
       continue;
     }

@@ -6,9 +6,9 @@
 import { quoteText, ValueError } from "@kvorum/base";
 import { ConfigFileError } from "./config-file-error.ts";
 import { TypedScalar } from "./config-yaml.ts";
-import { SettingsDraft } from "./draft.ts";
+import type { SettingsDraft } from "./draft.ts";
 import { type FlagKind, kindParsers } from "./flag-kinds.ts";
-import { isFlagName, kindOfSetting, type SettingName, type Settings } from "./flags.ts";
+import { kindOfSetting, type SettingName, type Settings } from "./flags.ts";
 import { olderFlags } from "./older-flags.ts";
 
 /** The Go types that etcd's error messages name. Every other kind is a string. */
@@ -38,7 +38,7 @@ const commaSeparatedKinds: ReadonlySet<FlagKind> = new Set<FlagKind>([
  * @throws ConfigFileError
  */
 export function applyValue(draft: SettingsDraft, name: string, value: unknown, key: string): void {
-  const kind = SettingsDraft.kindOf(name) ?? kindOfSetting(name as SettingName);
+  const kind = draft.kindOf(name) ?? kindOfSetting(name as SettingName);
   const setValue = (typed: unknown): void =>
     draft.setValue(name as SettingName, typed as Settings[SettingName]);
   // Templates write an empty string for an unset value. Like an empty variable, it keeps the default.
@@ -53,7 +53,7 @@ export function applyValue(draft: SettingsDraft, name: string, value: unknown, k
   try {
     // checkSettings() validates the cluster state later, with etcd's message.
     if (kind === "clusterState") setValue(text);
-    else if (isFlagName(name) || olderFlags.has(name)) draft.setText(name, text);
+    else if (draft.kindOf(name) !== null) draft.setText(name, text);
     else setValue(kind === "boolean" ? kindParsers.boolean(text, false) : text.split(","));
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;

@@ -11,6 +11,7 @@ import { gatesWithoutEffect } from "./feature-gates.ts";
 import { type FlagKind, kindParsers } from "./flag-kinds.ts";
 import {
   type FlagName,
+  type FlagTable,
   initialSettings,
   isFlagName,
   type SettingName,
@@ -34,6 +35,15 @@ export class SettingsDraft {
   /** What is to be said of how the settings were written. */
   readonly notices: Notice[] = [];
 
+  /** The flags that extensions add. */
+  readonly extensionFlags: FlagTable;
+  /** The values of the extension flags that were set. */
+  readonly extensionValues: { [name: string]: unknown } = {};
+
+  constructor(extensionFlags: FlagTable = {}) {
+    this.extensionFlags = extensionFlags;
+  }
+
   get settings(): Settings {
     return this.#values as unknown as Settings;
   }
@@ -55,12 +65,26 @@ export class SettingsDraft {
     return older === undefined ? null : olderFlagKind(older, (flag) => serverFlags[flag].kind);
   }
 
+  /** As `kindOf`, including the flags of extensions. */
+  kindOf(name: string): FlagKind | null {
+    return this.#isExtensionFlag(name)
+      ? this.extensionFlags[name]!.kind
+      : SettingsDraft.kindOf(name);
+  }
+
+  #isExtensionFlag(name: string): boolean {
+    return Object.hasOwn(this.extensionFlags, name);
+  }
+
   /** Sets a flag of any generation from text. @throws ValueError */
   setText(name: string, text: string): void {
-    const kind = SettingsDraft.kindOf(name);
+    const kind = this.kindOf(name);
     if (kind === null) throw new ValueError("no such flag");
     if (isFlagName(name)) {
       this.#values[name] = parse(kind, text, this.#values[name]);
+    } else if (this.#isExtensionFlag(name)) {
+      const before = this.extensionValues[name] ?? this.extensionFlags[name]!.initial;
+      this.extensionValues[name] = parse(kind, text, before);
     } else {
       parse(kind, text, undefined);
       this.#older.set(name, text);
@@ -70,7 +94,7 @@ export class SettingsDraft {
 
   /** Sets a flag to a value that is already of its type. */
   setValue<N extends SettingName>(name: N, value: Settings[N]): void {
-    this.#values[name] = value;
+    (this.#isExtensionFlag(name) ? this.extensionValues : this.#values)[name] = value;
     this.#set.add(name);
   }
 

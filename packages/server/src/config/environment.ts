@@ -32,7 +32,11 @@ export function applyEnvironment(
   const given = Object.keys(environment).filter((name) => name.startsWith("ETCD_"));
   if (given.length === 0) return { notices, error: null };
   const flagOf = new Map<string, string>();
-  for (const flag of [...flagNames, ...olderFlags.keys()].sort()) {
+  for (const flag of [
+    ...flagNames,
+    ...olderFlags.keys(),
+    ...Object.keys(draft.extensionFlags),
+  ].sort()) {
     flagOf.set(environmentName(flag), flag);
   }
   const version = environment["ETCD_VERSION"];

@@ -38,7 +38,7 @@ function sourceOf(names: readonly string[], carriers: readonly string[]): string
 }
 
 const users = sourceOf(
-  ["server", "etcd", "proxy"],
+  ["server", "extensions", "etcd", "proxy"],
   ["server-config.ts", "settings-log.ts", "member-settings.ts", "flags.ts", "feature-gates.ts"],
 );
 const member = sourceOf(["member"], ["member-options.ts"]);

@@ -24,15 +24,23 @@ export type FlagGroup =
 export interface FlagSpec<K extends FlagKind = FlagKind> {
   readonly kind: K;
   readonly initial: KindValues[K];
-  readonly group: FlagGroup;
+  /** The heading in --help. */
+  readonly group: string;
   readonly help: string;
   /** Logged as a warning when the flag is set; null for flags in good standing. */
   readonly deprecated: string | null;
 }
 
-/** Specs of one group; the result type keeps each flag's kind. */
-function of<K extends FlagKind>(
-  group: FlagGroup,
+/** The flags of an extension, by name. */
+export type FlagTable = { readonly [name: string]: FlagSpec };
+
+export type FlagValues<Table extends FlagTable> = {
+  readonly [N in keyof Table]: KindValues[Table[N]["kind"]];
+};
+
+/** Declares a flag. The result type keeps its kind. */
+export function flag<K extends FlagKind>(
+  group: string,
   kind: K,
   initial: KindValues[K],
   help: string,
@@ -40,6 +48,14 @@ function of<K extends FlagKind>(
 ): FlagSpec<K> {
   return { kind, initial, group, help, deprecated };
 }
+
+const of: <K extends FlagKind>(
+  group: FlagGroup,
+  kind: K,
+  initial: KindValues[K],
+  help: string,
+  deprecated?: string,
+) => FlagSpec<K> = flag;
 
 const DEFAULT_PEER_URLS = parseServerUrls("http://localhost:2380");
 /** What a member asks for when nobody says anything: a wish, not an order. */

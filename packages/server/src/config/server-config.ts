@@ -150,6 +150,8 @@ export interface ServerConfig {
   readonly warningApplyDurationMs: number;
   /** Null: no traces. */
   readonly tracing: TracingSettings | null;
+  /** The values of the extension flags that were set, by name. */
+  readonly extensionFlags?: { readonly [name: string]: unknown };
   /** As of nice(1), where the system allows it; 0: unchanged. */
   readonly niceness: number;
 

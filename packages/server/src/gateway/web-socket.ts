@@ -67,6 +67,7 @@ class WebSocketExchange implements HttpExchange {
   readonly isSecure = false;
   readonly tlsCommonName = null;
   readonly isConversation = true;
+  readonly hasBegun = true;
   /** Such a client has closed the WebSocket. */
   answersHalfClosed = false;
   readonly #webSocket: WebSocket;

@@ -63,22 +63,13 @@ export function accessRefusal(
 const COMMON_NAME_IGNORED =
   "CommonName of client sending a request against gateway will be ignored and not used as expected";
 
-/** The path to route, or null when the request has been answered. */
-export function admit(exchange: HttpExchange, sentPath: string, rules: AccessRules): string | null {
-  const path = currentPath(sentPath);
+/** Returns false if the access rules reject the request, which then has its response. */
+export function admit(exchange: HttpExchange, path: string, rules: AccessRules): boolean {
   const { isSecure, tlsCommonName } = exchange;
   const host = exchange.header("host") ?? "";
   const refusal = accessRefusal({ isSecure, host, tlsCommonName }, path, rules);
-  if (refusal !== null) {
-    plainError(exchange, refusal.status, refusal.text);
-    return null;
-  }
-  setCorsHeaders(exchange, rules.corsOrigins);
-  if (exchange.method === "OPTIONS") {
-    exchange.respond(200, "");
-    return null;
-  }
-  return path;
+  if (refusal !== null) plainError(exchange, refusal.status, refusal.text);
+  return refusal === null;
 }
 
 /** A Host header without its port. */
@@ -104,7 +95,7 @@ browser could otherwise reach this server through a name of its own (CVE-2018-57
 `;
 }
 
-function setCorsHeaders(exchange: HttpExchange, origins: readonly string[]): void {
+export function setCorsHeaders(exchange: HttpExchange, origins: readonly string[]): void {
   let allowed: string | undefined;
   if (origins.length === 0 || origins.includes("*")) {
     allowed = "*";

@@ -36,6 +36,8 @@ export interface HttpExchange {
   respond(status: number, body: string | Uint8Array, options?: { isChunked?: boolean }): void;
   /** The head of an answer in parts. */
   begin(status: number): void;
+  /** Whether the status has been sent, so that the response can no longer become an error. */
+  readonly hasBegun: boolean;
   /** False: over the output limit; `onDrain` says when there is room again. */
   write(text: string): boolean;
   onDrain(callback: () => void): void;

@@ -1,13 +1,14 @@
-/**
- * The routers of the three kinds of HTTP listeners: clients, metrics, peers. Each is a function
- * from an exchange to its answer; servers.ts puts them behind sockets. docs/spec/http.md 1, 2 and
- * 14.
- */
+/** The routers of the client, metrics and peer listeners. docs/spec/http.md 1, 2 and 14. */
 
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
-import { type AccessRules, accessRefusal, admit, currentPath } from "./access-layer.ts";
-import { answerDebugVars, type ProcessView } from "./debug-vars.ts";
+import {
+  type AccessRules,
+  accessRefusal,
+  admit,
+  currentPath,
+  setCorsHeaders,
+} from "./access-layer.ts";
 import type { HttpExchange } from "./exchange.ts";
 import type { HealthEndpoints } from "./health.ts";
 import type { MemberProbe } from "./member-probe.ts";
@@ -15,69 +16,38 @@ import type { MetricsEndpoint } from "./metrics-endpoint.ts";
 import { isSecured, peerCommonName } from "./node-exchange.ts";
 import { badRequest, notFound, redirect } from "./plain-answer.ts";
 import { cleanPath, parseTarget, type RequestPath } from "./request-path.ts";
-import { v2Paths } from "./v2-paths.ts";
+import type { RouteHandler, RouteTable } from "./route-table.ts";
 import { answerVersion } from "./version-answer.ts";
 
 export type HttpHandler = (exchange: HttpExchange) => void;
 
-/** Something that answers below a prefix; gets the decoded path and the query. */
-export type SubtreeHandler = (exchange: HttpExchange, path: string, query: string) => void;
-
 export interface ClientFrontendOptions {
-  readonly probe: MemberProbe;
   readonly access: AccessRules;
   readonly health: HealthEndpoints;
-  readonly metrics: MetricsEndpoint;
-  readonly process: ProcessView;
-  /** Below /v3/; null when --enable-grpc-gateway is false. */
-  readonly gateway: SubtreeHandler | null;
-  /** Below /v2/, and v2Paths; null when --enable-v2 is false. */
-  readonly v2: SubtreeHandler | null;
-  /** Below /debug/pprof/; null unless --enable-pprof or --log-level=debug. */
-  readonly pprof: SubtreeHandler | null;
+  readonly routes: RouteTable;
 }
 
 /** The handler of client listeners. */
-export function clientFrontend(options: ClientFrontendOptions): HttpHandler {
+export function clientFrontend({ access, health, routes }: ClientFrontendOptions): HttpHandler {
   return (exchange) => {
     const target = targetOf(exchange);
     if (target === null) return;
-    const path = admit(exchange, target.path, options.access);
-    if (path !== null) routeClient(exchange, path, target.query, options);
+    const { query } = target;
+    const path = currentPath(target.path);
+    if (!admit(exchange, path, access)) return;
+    const route = routes.find(path);
+    if (route?.isRaw === true) {
+      route.handler(exchange, path, query);
+      return;
+    }
+    setCorsHeaders(exchange, access.corsOrigins);
+    const cleaned = cleanPath(path);
+    if (exchange.method === "OPTIONS") exchange.respond(200, "");
+    else if (cleaned !== path) redirect(exchange, cleaned, query);
+    else if (route !== undefined) route.handler(exchange, path, query);
+    else if (routes.lacksTrailingSlash(path)) redirect(exchange, `${path}/`, query);
+    else if (!health.handle(exchange, path, query)) notFound(exchange);
   };
-}
-
-function routeClient(
-  exchange: HttpExchange,
-  path: string,
-  query: string,
-  options: ClientFrontendOptions,
-): void {
-  const { gateway, v2, pprof } = options;
-  const cleaned = cleanPath(path);
-  if (cleaned !== path) {
-    redirect(exchange, cleaned, query);
-  } else if (path === "/version") {
-    answerVersion(exchange, options.probe);
-  } else if (path === "/metrics") {
-    options.metrics.answer(exchange);
-  } else if (path === "/debug/vars") {
-    answerDebugVars(exchange, options.probe, options.process);
-  } else if (options.health.handle(exchange, path, query)) {
-    // Answered, or about to be.
-  } else if (gateway !== null && path.startsWith("/v3/")) {
-    gateway(exchange, path, query);
-  } else if (gateway !== null && path === "/v3") {
-    redirect(exchange, "/v3/", query);
-  } else if (v2 !== null && (path.startsWith("/v2/") || v2Paths.has(path))) {
-    v2(exchange, path, query);
-  } else if (pprof !== null && path.startsWith("/debug/pprof/")) {
-    pprof(exchange, path, query);
-  } else if (pprof !== null && path === "/debug/pprof") {
-    redirect(exchange, "/debug/pprof/", query);
-  } else {
-    notFound(exchange);
-  }
 }
 
 /** Completes WebSocket handshakes; gives the request that each connection stands for. */
@@ -96,7 +66,7 @@ export interface WebSocketAcceptor {
  */
 export function clientUpgrade(
   access: AccessRules,
-  gateway: SubtreeHandler,
+  gateway: RouteHandler,
   webSockets: WebSocketAcceptor,
 ): (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean {
   return (request, socket, head) => {

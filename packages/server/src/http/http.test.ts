@@ -333,14 +333,28 @@ test("accessRefusal() on TLS: no host check; a common name is refused at the gat
   assert.equal(accessRefusal(applicant, "/v3/kv/range", open), null);
 });
 
-test("--enable-pprof serves /debug/pprof/ on client listeners alone", async () => {
-  const own = await Harness.start({ enablePprof: true });
+test("the longest prefix wins, and only client listeners serve added routes", async () => {
+  const own = await Harness.start();
   try {
-    assert.match((await own.get("/debug/pprof/")).body, /profile/);
-    assert.equal(headerOf(await own.get("/debug/pprof"), "location"), "/debug/pprof/");
-    assert.equal((await own.get("/debug/pprof/cmdline")).body, "etcd\0--name=a");
-    const metrics = await own.request(own.ports.metrics, "GET", "/debug/pprof/");
-    assert.equal(metrics.status, 404);
+    own.httpRoutes.add("/a/", (exchange, path) => exchange.respond(200, `a ${path}`));
+    own.httpRoutes.add("/a/b/", (exchange, path) => exchange.respond(200, `b ${path}`));
+    assert.equal((await own.get("/a/b/c")).body, "b /a/b/c");
+    assert.equal((await own.get("/a/bc")).body, "a /a/bc");
+    assert.equal(headerOf(await own.get("/a"), "location"), "/a/");
+    assert.equal(headerOf(await own.get("/a//c"), "location"), "/a/c");
+    assert.equal((await own.request(own.ports.metrics, "GET", "/a/")).status, 404);
+  } finally {
+    await own.stop();
+  }
+});
+
+test("a raw route gets uncleaned paths and OPTIONS, without CORS headers", async () => {
+  const own = await Harness.start({ hostWhitelist: ["127.0.0.1"] });
+  try {
+    own.httpRoutes.add("/raw/", (exchange, path) => exchange.respond(202, path), { isRaw: true });
+    const response = await own.request(own.ports.client, "OPTIONS", "/raw//x");
+    assert.deepEqual([response.status, response.body], [202, "/raw//x"]);
+    assert.equal(headerOf(response, "access-control-allow-origin"), undefined);
   } finally {
     await own.stop();
   }

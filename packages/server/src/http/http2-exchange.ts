@@ -10,10 +10,10 @@ export class Http2Exchange implements HttpExchange {
   readonly isConversation = false;
   /** The end of a client's side is that of its request alone. */
   answersHalfClosed = true;
+  hasBegun = false;
   readonly isSecure: boolean;
   readonly #call: HttpCall;
   readonly #headers: (readonly [string, string])[] = [];
-  #hasBegun = false;
   #writtenBytes = 0;
   /** Whoever wants to know that the client is gone. */
   readonly #watchers: (() => void)[] = [];
@@ -65,7 +65,7 @@ export class Http2Exchange implements HttpExchange {
   setHeader(name: string, value: string): void {
     const key = name.toLowerCase();
     // HTTP/2 has no headers about the connection.
-    if (this.#hasBegun || key === "connection" || key === "transfer-encoding") return;
+    if (this.hasBegun || key === "connection" || key === "transfer-encoding") return;
     this.#headers.push([key, value]);
   }
 
@@ -73,13 +73,13 @@ export class Http2Exchange implements HttpExchange {
     const bytes = typeof body === "string" ? Buffer.from(body, "utf8") : body;
     const isSized = this.#headers.some(([name]) => name === "content-length");
     if (!isSized) this.#headers.push(["content-length", String(bytes.length)]);
-    this.#hasBegun = true;
+    this.hasBegun = true;
     this.#call.respond(status, this.#headers, bytes);
   }
 
   begin(status: number): void {
-    if (this.#hasBegun) return;
-    this.#hasBegun = true;
+    if (this.hasBegun) return;
+    this.hasBegun = true;
     this.#call.writeHead(status, this.#headers);
   }
 

@@ -77,6 +77,10 @@ export class NodeExchange implements HttpExchange {
     if (!isWanted && socket.readableEnded) socket.destroy();
   }
 
+  get hasBegun(): boolean {
+    return this.#response.headersSent;
+  }
+
   get bufferedBytes(): number {
     return this.#response.writableLength;
   }

@@ -39,11 +39,11 @@ export interface MemberWorld extends ReplicaWorld {
   readonly metrics: ServerMetrics;
   /** Unless --auth-token=simple; absent: tokens of the log. */
   readonly tokens?: TokenAuthority | null;
-  /** Where requests are traced: who waits for a call's entry in the place of `waiter`. */
-  readonly traceWaiter?: TraceWaiter | undefined;
+  /** Lets interceptors observe the proposal of a call. */
+  readonly wrapWaiter?: WrapWaiter | undefined;
 }
 
-export type TraceWaiter = (call: UnaryCall, waiter: Waiter, proposedMs: number) => Waiter;
+export type WrapWaiter = (call: UnaryCall, waiter: Waiter, proposedMs: number) => Waiter;
 
 export class GrpcMember implements ServedMember {
   readonly replica: Member;
@@ -64,7 +64,7 @@ export class GrpcMember implements ServedMember {
   readonly callers: Callers;
   readonly clientRequests: ClientRequests;
   readonly #clock: MemberWorld["clock"];
-  readonly #traceWaiter: TraceWaiter | null;
+  readonly #wrapWaiter: WrapWaiter | null;
 
   /** As `Member.open` of `@kvorum/member`. */
   static async open(
@@ -105,7 +105,7 @@ export class GrpcMember implements ServedMember {
     });
     this.clientRequests = new ClientRequests(metrics.clientRequests);
     this.#clock = clock;
-    this.#traceWaiter = world.traceWaiter ?? null;
+    this.#wrapWaiter = world.wrapWaiter ?? null;
   }
 
   start(): Promise<void> {
@@ -126,7 +126,7 @@ export class GrpcMember implements ServedMember {
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void {
     const nowMs = this.#clock.monotonicMs();
     const answering = new CallWaiter(this, call, field, nowMs);
-    const waiter = this.#traceWaiter?.(call, answering, nowMs) ?? answering;
+    const waiter = this.#wrapWaiter?.(call, answering, nowMs) ?? answering;
     const checked = this.callers.ofEntry(call, caller);
     this.replica.proposals.propose(field, request, waiter, nowMs, checked);
   }

@@ -6,32 +6,15 @@
  * gRPC families are in grpc-metrics.ts, those of the process in process-metrics.ts.
  */
 
-import type { MetricFamily, MetricsRegistry } from "@kvorum/telemetry";
-import { Counter, Gauge, Histogram, Labelled } from "@kvorum/telemetry";
-
-interface CounterSpec {
-  readonly type: "counter";
-  readonly name: string;
-  readonly help: string;
-  readonly labels: readonly string[];
-}
-
-interface GaugeSpec {
-  readonly type: "gauge";
-  readonly name: string;
-  readonly help: string;
-  readonly labels: readonly string[];
-}
-
-interface HistogramSpec {
-  readonly type: "histogram";
-  readonly name: string;
-  readonly help: string;
-  readonly labels: readonly string[];
-  readonly bounds: readonly number[];
-}
-
-type FamilySpec = CounterSpec | GaugeSpec | HistogramSpec;
+import {
+  counter,
+  createMetrics,
+  gauge,
+  histogram,
+  type Metrics,
+  type MetricsRegistry,
+  type MetricTable,
+} from "@kvorum/telemetry";
 
 /** `count` bounds: `start`, then each `factor` times the one before. */
 function exponential(start: number, factor: number, count: number): readonly number[] {
@@ -44,35 +27,6 @@ function exponential(start: number, factor: number, count: number): readonly num
 const FINE = exponential(0.001, 2, 14);
 /** 0.1 ms to 52.4288 s. */
 const APPLY = exponential(0.0001, 2, 20);
-
-function counter(name: string, help: string): CounterSpec & { readonly labels: readonly [] };
-function counter<const L extends readonly string[]>(
-  name: string,
-  help: string,
-  ...labels: L
-): CounterSpec & { readonly labels: L };
-function counter(name: string, help: string, ...labels: readonly string[]): CounterSpec {
-  return { type: "counter", name, help, labels };
-}
-
-function gauge(name: string, help: string): GaugeSpec & { readonly labels: readonly [] };
-function gauge<const L extends readonly string[]>(
-  name: string,
-  help: string,
-  ...labels: L
-): GaugeSpec & { readonly labels: L };
-function gauge(name: string, help: string, ...labels: readonly string[]): GaugeSpec {
-  return { type: "gauge", name, help, labels };
-}
-
-function histogram<const L extends readonly string[]>(
-  name: string,
-  help: string,
-  bounds: readonly number[],
-  ...labels: L
-): HistogramSpec & { readonly labels: L } {
-  return { type: "histogram", name, help, labels, bounds };
-}
 
 // biome-ignore format: a table reads best with one family a line
 export const families = {
@@ -187,70 +141,18 @@ export const families = {
   loopHoldDuration: histogram("kvorum_event_loop_hold_duration_seconds", "Holds of the event loop of 10 ms and more, by what held it.", [0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5], "cause"),
   longestLoopHold: gauge("kvorum_event_loop_longest_hold_seconds", "The longest of them since the start.", "cause"),
 
-  traceSpansDropped: counter("kvorum_trace_spans_dropped_total", "Spans that the trace collector did not take."),
+  extensionFailures: counter("kvorum_extension_failures_total", "Errors thrown by the tasks, routes and interceptors of an extension.", "extension"),
 
   proxyWatchersCoalescing: gauge("etcd_grpc_proxy_watchers_coalescing_total", "Watchers that share one of the proxy's; 0 on a member."),
   proxyEventsCoalescing: counter("etcd_grpc_proxy_events_coalescing_total", "Events for such watchers; 0 on a member."),
   proxyCacheKeys: gauge("etcd_grpc_proxy_cache_keys_total", "Ranges that the proxy holds; 0 on a member."),
   proxyCacheHits: gauge("etcd_grpc_proxy_cache_hits_total", "Hits of the proxy's cache; 0 on a member."),
   proxyCacheMisses: gauge("etcd_grpc_proxy_cache_misses_total", "Misses of the proxy's cache; 0 on a member."),
-} as const satisfies { readonly [key: string]: FamilySpec };
+} as const satisfies MetricTable;
 
-type Plain<S> = S extends { readonly type: "counter" }
-  ? Counter
-  : S extends { readonly type: "gauge" }
-    ? Gauge
-    : Histogram;
+export type ServerMetrics = Metrics<typeof families>;
 
-type Instrument<S> = S extends { readonly labels: readonly [] } ? Plain<S> : Labelled<Plain<S>>;
-
-/** Each family's instrument, or its set of labelled ones, by the key of the table. */
-export type ServerMetrics = {
-  readonly [K in keyof typeof families]: Instrument<(typeof families)[K]>;
-};
-
-/** Makes all instruments of the table and puts them into the registry. */
+/** Creates every instrument of the table and adds it to the registry. */
 export function createServerMetrics(registry: MetricsRegistry): ServerMetrics {
-  const metrics: { [key: string]: unknown } = {};
-  for (const [key, spec] of Object.entries<FamilySpec>(families)) {
-    const { family, instrument } = makeFamily(spec);
-    registry.add(family);
-    metrics[key] = instrument;
-  }
-  return metrics as ServerMetrics;
-}
-
-function makeFamily(spec: FamilySpec): {
-  readonly family: MetricFamily;
-  readonly instrument: Counter | Gauge | Histogram | Labelled<Counter | Gauge | Histogram>;
-} {
-  const { name, help, type, labels } = spec;
-  const create = (): Counter | Gauge | Histogram => {
-    switch (spec.type) {
-      case "counter":
-        return new Counter();
-      case "gauge":
-        return new Gauge();
-      case "histogram":
-        return new Histogram(spec.bounds);
-    }
-  };
-  if (labels.length === 0) {
-    const instrument = create();
-    const family: MetricFamily = {
-      name,
-      help,
-      type,
-      writeSeries: (output) => output.instrument(name, "", instrument),
-    };
-    return { family, instrument };
-  }
-  const labelled = new Labelled(labels, create);
-  const family: MetricFamily = {
-    name,
-    help,
-    type,
-    writeSeries: (output) => output.labelled(name, labelled as Labelled<Counter>),
-  };
-  return { family, instrument: labelled };
+  return createMetrics(registry, families);
 }

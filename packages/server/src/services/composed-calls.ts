@@ -5,10 +5,11 @@
  */
 
 import type { Timers } from "@kvorum/base";
-import type { CallContext, GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/http2";
+import type { CallContext, GrpcRoutes, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus, etcdserverpb as pb, RequestError } from "@kvorum/proto";
-import { InnerCalls, InnerFailure } from "./inner-calls.ts";
+import { InnerCalls } from "./inner-calls.ts";
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
+import { LocalCallError } from "./local-call.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failCall, unary } from "./unary.ts";
 
@@ -41,14 +42,14 @@ export class ComposedCalls {
   }
 
   callsOf(call: CallContext, { isPatient }: { isPatient: boolean }): InnerCalls {
-    const trust = (own: CallContext): void => this.#member.callers.trust(own);
+    const trust = (peer: Peer): void => this.#member.callers.assign(peer, "system");
     return new InnerCalls(this.#routes, call, { timers: this.#timers, isPatient, trust });
   }
 
   /** Ends the call with what the work rejects with. */
   settle(call: UnaryCall | StreamCall, work: Promise<void>): void {
     work.catch((error: unknown) => {
-      if (error instanceof InnerFailure || error instanceof RequestError) {
+      if (error instanceof LocalCallError || error instanceof RequestError) {
         call.fail(statusOf(error), error.message);
         return;
       }
@@ -57,7 +58,7 @@ export class ComposedCalls {
   }
 }
 
-function statusOf({ status }: InnerFailure | RequestError): number {
+function statusOf({ status }: LocalCallError | RequestError): number {
   const isOfContext = status === GrpcStatus.Canceled || status === GrpcStatus.DeadlineExceeded;
   return isOfContext ? status : GrpcStatus.Unknown;
 }

@@ -23,8 +23,6 @@ export interface ServiceOptions
   readonly electionTimeoutMs: number;
   /** Feature gate StopGRPCServiceOnDefrag: unhealthy while the store is defragmented. */
   readonly stopsOnDefrag?: boolean;
-  /** Where the methods go; new ones unless given. */
-  readonly routes?: GrpcRoutes | undefined;
 }
 
 export interface Services {
@@ -37,7 +35,7 @@ export interface Services {
 }
 
 export function createServices(member: ServedMember, options: ServiceOptions): Services {
-  const routes = options.routes ?? new GrpcRoutes();
+  const routes = new GrpcRoutes();
   registerKv(routes, member, options.runSliced);
   const leaderMonitor = new LeaderMonitor(member, {
     timers: options.timers,

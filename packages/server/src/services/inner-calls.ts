@@ -1,64 +1,46 @@
 /**
- * Calls that one service makes of the others in this member, for the caller of its own call: with
- * that caller's identity, through the same handlers, and only as long as the caller waits. They
- * have passed the gates with the call that they belong to, and are not counted again. What undoes
- * the work of a call is the member's own: the caller's token may have ended, or the rights.
+ * Calls that one service makes to another on behalf of its caller: with the caller's identity, through
+ * the same handlers, and only while the caller waits. They skip the gates, metrics and interceptors,
+ * which the outer call has already passed. Cleanup runs as the system, because the caller's token may
+ * have expired or its permissions may have been revoked.
  */
 
-import type { Timers } from "@kvorum/base";
-import type {
-  CallContext,
-  CancelReason,
-  GrpcRoutes,
-  Peer,
-  Route,
-  StreamCall,
-  UnaryCall,
-} from "@kvorum/http2";
+import { assert, type Timers } from "@kvorum/base";
+import type { CallContext, CancelReason, GrpcRoutes, Peer, Route } from "@kvorum/http2";
 import { errorTable, GrpcStatus, type Init, etcdserverpb as pb, RequestError } from "@kvorum/proto";
 import type { RecipeCalls, WatchStart } from "@kvorum/recipes";
-import { INNER_RETRY_PAUSE_MS, INNER_WATCH_QUEUE, WITHDRAW_ATTEMPTS } from "./limits.ts";
+import { INNER_RETRY_PAUSE_MS, WITHDRAW_ATTEMPTS } from "./limits.ts";
+import { LocalCall, LocalCallError, type LocalCallOrigin } from "./local-call.ts";
 
 const KV = "/etcdserverpb.KV";
-/** What says who calls. */
+/** The metadata that identifies the caller. */
 const IDENTITY = ["token", "authorization", "grpcgateway-accept"] as const;
-
-/** A call of another service came to this status. */
-export class InnerFailure extends Error {
-  override readonly name = "InnerFailure";
-  readonly status: number;
-
-  constructor(status: number, message: string) {
-    super(message);
-    this.status = status;
-  }
-}
 
 export interface InnerCallsOptions {
   readonly timers: Timers;
-  /** Reads wait for the next leader instead of failing where there is none. */
+  /** Whether reads wait for the next leader instead of failing when there is none. */
   readonly isPatient: boolean;
-  /** Makes a call the member's own. */
-  readonly trust: (call: CallContext) => void;
+  /** Grants the calls of a peer every permission. */
+  readonly trust: (peer: Peer) => void;
 }
 
 export class InnerCalls implements RecipeCalls {
-  /** The call that the others are made for. */
+  /** The client's call, on whose behalf the inner calls are made. */
   readonly outer: CallContext;
   readonly #routes: GrpcRoutes;
   readonly #options: InnerCallsOptions;
   readonly #identity = new Map<string, string>();
   readonly #open = new Set<InnerCall>();
   #ended: RequestError | null = null;
-  /** Called when the caller does not wait any more. */
+  /** Called when the outer call is canceled. */
   onEnd: () => void = () => {};
 
-  /** Takes over the one cancel callback of the call. */
+  /** Registers the outer call's only cancel callback. */
   constructor(routes: GrpcRoutes, outer: CallContext, options: InnerCallsOptions) {
     this.#routes = routes;
     this.outer = outer;
     this.#options = options;
-    // What the outer call says of it is gone after its end.
+    // The metadata of the outer call is unavailable once it has finished.
     for (const name of IDENTITY) {
       const value = outer.metadata(name);
       if (value !== undefined) this.#identity.set(name, value);
@@ -66,7 +48,7 @@ export class InnerCalls implements RecipeCalls {
     outer.onCancel((reason) => this.end(reason));
   }
 
-  /** The caller does not wait any more: calls in progress end, and new ones are refused. */
+  /** Cancels the calls in progress and rejects new ones. */
   end(reason: CancelReason): void {
     this.#ended ??= new RequestError(
       reason === "deadline" ? "ContextDeadlineExceeded" : "ContextCanceled",
@@ -81,7 +63,7 @@ export class InnerCalls implements RecipeCalls {
       try {
         return await this.unary(`${KV}/Range`, bytes, pb.decodeRangeResponse);
       } catch (error) {
-        if (!this.#options.isPatient || !isWorthRepeating(error)) throw error;
+        if (!this.#options.isPatient || !isRetryable(error)) throw error;
       }
       await this.#pause();
     }
@@ -96,7 +78,7 @@ export class InnerCalls implements RecipeCalls {
     return this.unary(`${KV}/DeleteRange`, bytes, pb.decodeDeleteRangeResponse);
   }
 
-  /** Any unary method of this member. @throws InnerFailure; RequestError where the caller has gone. */
+  /** Calls a unary method. @throws LocalCallError, or RequestError if the outer call was canceled. */
   async unary<Response>(
     path: string,
     request: Uint8Array,
@@ -108,11 +90,11 @@ export class InnerCalls implements RecipeCalls {
 
   async *watch(start: WatchStart): AsyncGenerator<pb.WatchResponse, void, void> {
     if (this.#ended !== null) throw this.#ended;
-    const call = new InnerCall(this.#routes, "/etcdserverpb.Watch/Watch", this);
+    const call = this.#createCall("/etcdserverpb.Watch/Watch", this.outer.peer);
     this.#open.add(call);
     try {
-      call.openStream(pb.encodeWatchRequest({ createRequest: start }));
-      for await (const message of call.messages()) {
+      call.write(pb.encodeWatchRequest({ createRequest: start }));
+      for await (const message of call.responses()) {
         const response = pb.decodeWatchResponse(message);
         if (!response.created || response.canceled) yield response;
         if (response.canceled) return;
@@ -128,7 +110,7 @@ export class InnerCalls implements RecipeCalls {
     return this.#undo(`${KV}/Txn`, pb.encodeTxnRequest(request));
   }
 
-  /** Ends a lease though the caller may have gone; what remains of it runs out. */
+  /** Revokes a lease even if the outer call was canceled. If that fails, the lease expires. */
   revoke(leaseId: bigint): Promise<void> {
     const request = pb.encodeLeaseRevokeRequest({ ID: leaseId });
     return this.#undo("/etcdserverpb.Lease/LeaseRevoke", request);
@@ -140,35 +122,34 @@ export class InnerCalls implements RecipeCalls {
         await this.#run(path, request, () => {}, null);
         return;
       } catch (error) {
-        if (!(error instanceof InnerFailure)) throw error;
+        if (!(error instanceof LocalCallError)) throw error;
         // Users or roles changed between the proposal and its entry.
         const isOutdated = error.message === errorTable.AuthOldRevision.text;
-        if (!isOutdated && !isWorthRepeating(error)) return;
+        if (!isOutdated && !isRetryable(error)) return;
       }
       await this.#pause();
     }
   }
 
-  get peer(): Peer {
-    return this.outer.peer;
+  #createCall(path: string, peer: Peer): InnerCall {
+    const route = this.#routes.find(path);
+    assert(route !== undefined, `no method ${path}`);
+    return new InnerCall(route, this.outer, { peer, metadata: (name) => this.#identity.get(name) });
   }
 
-  identity(name: string): string | undefined {
-    return this.#identity.get(name);
-  }
-
-  /** @param open - null for a call of the member's own, which no end of the caller's ends */
+  /** @param open - null for a system call, which is not canceled with the outer call */
   async #run<Response>(
     path: string,
     request: Uint8Array,
     decode: (bytes: Uint8Array) => Response,
     open: Set<InnerCall> | null,
   ): Promise<Response> {
-    const call = new InnerCall(this.#routes, path, this);
-    if (open === null) this.#options.trust(call);
+    // An identity is assigned to a peer object, so a system call needs a new one.
+    const call = this.#createCall(path, open === null ? { ...this.outer.peer } : this.outer.peer);
+    if (open === null) this.#options.trust(call.peer);
     else open.add(call);
     try {
-      return decode(await call.answer(request));
+      return decode(await call.unary(request));
     } catch (error) {
       throw this.#ended !== null && open !== null ? this.#ended : error;
     } finally {
@@ -183,167 +164,20 @@ export class InnerCalls implements RecipeCalls {
   }
 }
 
-function isWorthRepeating(error: unknown): boolean {
+function isRetryable(error: unknown): boolean {
   return (
-    error instanceof InnerFailure &&
+    error instanceof LocalCallError &&
     error.status === GrpcStatus.Unavailable &&
     error.message !== errorTable.Stopped.text
   );
 }
 
-/** One such call, as the handler of the other service sees it. */
-export class InnerCall implements UnaryCall, StreamCall {
-  readonly path: string;
-  /** The outer call's end ends this one. */
-  readonly deadlineMs = null;
-  readonly bufferedBytes = 0;
-  isOpen = true;
-  readonly #route: Route;
-  readonly #caller: Pick<InnerCalls, "outer" | "peer" | "identity">;
-  readonly #queue: Uint8Array[] = [];
-  #failure: InnerFailure | null = null;
-  #isBlocked = false;
-  /** An answer that comes in parts, as far as it is there. */
-  #parts: { readonly message: Uint8Array; filledBytes: number } | null = null;
-  #wake: () => void = () => {};
-  #onCancel: (reason: CancelReason) => void = () => {};
-  #onMessage: (message: Uint8Array) => void = () => {};
-  #onDrain: () => void = () => {};
+/** A local call that has already passed the gates as part of its outer call. */
+export class InnerCall extends LocalCall {
+  readonly outer: CallContext;
 
-  constructor(
-    routes: GrpcRoutes,
-    path: string,
-    caller: Pick<InnerCalls, "outer" | "peer" | "identity">,
-  ) {
-    const route = routes.find(path);
-    if (route === undefined) throw new Error(`no method ${path}`);
-    this.path = path;
-    this.#route = route;
-    this.#caller = caller;
-  }
-
-  get outer(): CallContext {
-    return this.#caller.outer;
-  }
-
-  // The side of the service that calls ---------------------------------------------------------
-
-  /** @throws InnerFailure */
-  async answer(request: Uint8Array): Promise<Uint8Array> {
-    this.#route.unaryHandler?.(request, this);
-    for await (const message of this.messages()) return message;
-    throw new InnerFailure(GrpcStatus.Internal, `no answer from ${this.path}`);
-  }
-
-  openStream(first: Uint8Array): void {
-    this.#route.bidiStreamHandler?.(this);
-    this.#onMessage(first);
-  }
-
-  /** What is sent, until the end. @throws InnerFailure */
-  async *messages(): AsyncGenerator<Uint8Array, void, void> {
-    for (;;) {
-      const message = this.#queue.shift();
-      if (message !== undefined) {
-        yield message;
-      } else if (this.#isBlocked) {
-        this.#isBlocked = false;
-        this.#onDrain();
-      } else if (this.#failure !== null) {
-        throw this.#failure;
-      } else if (!this.isOpen) {
-        return;
-      } else {
-        await new Promise<void>((resolve) => {
-          this.#wake = resolve;
-        });
-      }
-    }
-  }
-
-  cancel(reason: CancelReason): void {
-    if (!this.isOpen) return;
-    this.#end();
-    this.#onCancel(reason);
-  }
-
-  // The side of the handler --------------------------------------------------------------------
-
-  get peer(): Peer {
-    return this.#caller.peer;
-  }
-
-  metadata(name: string): string | undefined {
-    return this.#caller.identity(name);
-  }
-
-  onCancel(callback: (reason: CancelReason) => void): void {
-    this.#onCancel = callback;
-  }
-
-  onMessage(callback: (message: Uint8Array) => void): void {
-    this.#onMessage = callback;
-  }
-
-  onDrain(callback: () => void): void {
-    this.#onDrain = callback;
-  }
-
-  onHalfClose(): void {}
-  pauseReading(): void {}
-  resumeReading(): void {}
-
-  respond(message: Uint8Array): void {
-    this.send(message);
-    this.end();
-  }
-
-  respondJoined(head: Uint8Array, body: Uint8Array): void {
-    this.sendJoined(head, body);
-    this.end();
-  }
-
-  respondInParts(messageBytes: number): void {
-    this.#parts = { message: new Uint8Array(messageBytes), filledBytes: 0 };
-  }
-
-  respondPart(part: Uint8Array): boolean {
-    if (this.#parts === null || !this.isOpen) return false;
-    const { message, filledBytes } = this.#parts;
-    message.set(part, filledBytes);
-    this.#parts.filledBytes += part.length;
-    if (this.#parts.filledBytes < message.length) return true;
-    this.respond(message);
-    return false;
-  }
-
-  send(message: Uint8Array): boolean {
-    return this.sendJoined(message, new Uint8Array(0));
-  }
-
-  sendJoined(head: Uint8Array, body: Uint8Array): boolean {
-    if (!this.isOpen) return true;
-    const message = new Uint8Array(head.length + body.length);
-    message.set(head);
-    message.set(body, head.length);
-    this.#queue.push(message);
-    this.#isBlocked = this.#queue.length >= INNER_WATCH_QUEUE;
-    this.#wake();
-    return !this.#isBlocked;
-  }
-
-  end(): void {
-    if (this.isOpen) this.#end();
-  }
-
-  fail(status: number, message: string): void {
-    if (!this.isOpen) return;
-    this.#failure = new InnerFailure(status, message);
-    this.#end();
-  }
-
-  #end(): void {
-    this.isOpen = false;
-    this.#wake();
+  constructor(route: Route, outer: CallContext, origin: LocalCallOrigin) {
+    super(route, origin);
+    this.outer = outer;
   }
 }

@@ -1,7 +1,8 @@
 /** Bounds of the services. */
 
-/** Responses of a watch inside this member that wait; then its watcher is caught up later. */
-export const INNER_WATCH_QUEUE = 16;
+/** Backpressure limits on the unread responses of a local call. A blocked watcher catches up later. */
+export const MAX_LOCAL_QUEUED_MESSAGES = 16;
+export const MAX_LOCAL_QUEUED_BYTES = 512 * 1024;
 
 /** Between two attempts of a call inside this member that no leader could serve. */
 export const INNER_RETRY_PAUSE_MS = 100;

@@ -10,6 +10,7 @@ import { Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { ServerConfig } from "../config/server-config.ts";
 import type { HttpEndpoint } from "../http/http-endpoint.ts";
 import type { AlarmKind, MemberProbe } from "../http/member-probe.ts";
+import { RouteTable } from "../http/route-table.ts";
 import { createHttpEdges, type HttpEdges } from "../http-edges.ts";
 import { createServerMetrics, type ServerMetrics } from "../metrics/families.ts";
 
@@ -103,6 +104,7 @@ export interface Answer {
 
 export class Harness {
   readonly routes = new GrpcRoutes();
+  readonly httpRoutes = new RouteTable();
   readonly probe = new FakeProbe();
   readonly timers = new ManualTimers();
   readonly registry = new MetricsRegistry();
@@ -122,7 +124,6 @@ export class Harness {
       maxRequestBytes: 1_572_864,
       warningUnaryRequestDurationMs: 300,
       enableGrpcGateway: true,
-      enablePprof: false,
       hostWhitelist: ["*"],
       corsOrigins: ["*"],
       clientTls: { clientCertAuth: false } as ServerConfig["clientTls"],
@@ -148,6 +149,7 @@ export class Harness {
         ],
         clock,
       }),
+      httpRoutes: this.httpRoutes,
       peer: () => false,
     });
   }

@@ -23,6 +23,9 @@ import { allowsMethod } from "./plain.ts";
 import { StatsApi } from "./stats-api.ts";
 import type { V2Member } from "./v2-member.ts";
 
+/** The patterns under which `V2Api.handle` is mounted. */
+export const V2_ROUTES: readonly string[] = ["/v2/", "/config/local/log", "/new"];
+
 export interface V2ApiOptions {
   readonly member: V2Member;
   /** Of the member. */
@@ -65,7 +68,7 @@ export class V2Api {
       answerLogLevel(exchange, { access, bodies, logger: options.logger });
   }
 
-  /** @param path - decoded and clean; begins with `/v2/`, or is one of `v2Paths`. */
+  /** @param path - decoded and clean; matches one of `V2_ROUTES`. */
   handle(exchange: HttpExchange, path: string, query: string): void {
     this.#stats.noteLeader();
     exchange.answersHalfClosed = true;

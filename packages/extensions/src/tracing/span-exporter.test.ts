@@ -1,8 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime, settled } from "@kvorum/base/testing";
-import { Counter } from "@kvorum/telemetry";
-import { testLogger } from "../testing/test-server.ts";
+import { Counter, Logger } from "@kvorum/telemetry";
 import { BATCH_INTERVAL_MS, BATCH_SPANS, MAX_QUEUED_SPANS } from "./limits.ts";
 import { type Delivery, SpanExporter } from "./span-exporter.ts";
 import type { FinishedSpan } from "./tracer.ts";
@@ -16,7 +15,7 @@ class Site {
   readonly exporter = new SpanExporter({
     timers: this.time,
     dropped: this.dropped,
-    logger: testLogger(),
+    logger: Logger.create({ level: "fatal", format: "json", sinks: [], clock: this.time }),
     collector: {
       deliver: async (spans) => {
         const answer = await this.answer();

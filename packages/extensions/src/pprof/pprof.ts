@@ -1,17 +1,15 @@
 /**
- * /debug/pprof/: what of Go's profiles has a counterpart here, that is, the command line and the
- * CPU profile. docs/spec/http.md 14. Mounted only with --enable-pprof or --log-level=debug.
+ * The handler of /debug/pprof/. Of Go's profiles, only the command line and the CPU profile have an
+ * equivalent in Node.js. docs/spec/http.md 14.
  */
 
 import { Session } from "node:inspector/promises";
 import { gzipSync } from "node:zlib";
 import type { Timers } from "@kvorum/base";
-import type { HttpExchange } from "../http/exchange.ts";
-import type { SubtreeHandler } from "../http/frontends.ts";
-import { plainError } from "../http/plain-answer.ts";
+import { type HttpExchange, plainError, type RouteHandler } from "@kvorum/server/extension";
 import { encodePprof } from "./cpu-profile.ts";
 
-/** Seconds of a CPU profile unless the query says otherwise, and at most. */
+/** The default and maximum duration of a CPU profile. */
 const DEFAULT_SECONDS = 30;
 const MAX_SECONDS = 300;
 
@@ -20,7 +18,7 @@ export interface PprofOptions {
   readonly timers: Timers;
 }
 
-export function createPprof(options: PprofOptions): SubtreeHandler {
+export function createPprof(options: PprofOptions): RouteHandler {
   let isProfiling = false;
   return (exchange, path, query) => {
     switch (path.slice("/debug/pprof/".length)) {
@@ -68,8 +66,8 @@ const indexPage = `<html>
 `;
 
 async function profile(exchange: HttpExchange, query: string, timers: Timers): Promise<void> {
-  const asked = Number(new URLSearchParams(query).get("seconds") ?? DEFAULT_SECONDS);
-  const seconds = asked > 0 ? Math.min(asked, MAX_SECONDS) : DEFAULT_SECONDS;
+  const requested = Number(new URLSearchParams(query).get("seconds") ?? DEFAULT_SECONDS);
+  const seconds = requested > 0 ? Math.min(requested, MAX_SECONDS) : DEFAULT_SECONDS;
   const session = new Session();
   session.connect();
   try {

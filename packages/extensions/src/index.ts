@@ -1,0 +1,13 @@
+/** The extensions that ship with Kvorum, in the order in which they start. */
+
+import type { Extension } from "@kvorum/server/extension";
+import { example } from "./example/extension.ts";
+import { pprof } from "./pprof/extension.ts";
+import { tracing } from "./tracing/extension.ts";
+
+// biome-ignore format: one line per extension
+export const extensions: readonly Extension[] = [
+  tracing,
+  pprof,
+  example,
+];

@@ -1,0 +1,104 @@
+/** A client `Channel` whose calls go directly to the services of the local member. */
+
+import { CallFailure, type CallMetadata, type Channel, type ChannelStream } from "@kvorum/client";
+import { GrpcStatus } from "@kvorum/proto";
+import type { ExtensionHost, Identity, LocalCallError } from "@kvorum/server/extension";
+
+interface CallOptions {
+  readonly metadata: CallMetadata;
+  readonly timeoutMs: number | null;
+}
+
+export class LocalChannel implements Channel {
+  readonly localAddress = "";
+  readonly closed: Promise<void>;
+  isOpen = true;
+  readonly #host: Pick<ExtensionHost, "openCall" | "timers">;
+  readonly #identity: Identity | undefined;
+  readonly #streams = new Set<ChannelStream>();
+  #receivedCount = 0;
+  #resolveClosed = (): void => {};
+
+  constructor(host: Pick<ExtensionHost, "openCall" | "timers">, identity: Identity | undefined) {
+    this.#host = host;
+    this.#identity = identity;
+    this.closed = new Promise((resolve) => {
+      this.#resolveClosed = resolve;
+    });
+  }
+
+  /** Always increases, so that the client never suspects the local member of being frozen. */
+  get receivedCount(): number {
+    return ++this.#receivedCount;
+  }
+
+  async unary(
+    path: string,
+    request: Uint8Array,
+    options: CallOptions & { readonly signal: AbortSignal | null },
+  ): Promise<Uint8Array> {
+    const stream = this.stream(path, options);
+    const cancel = (): void => stream.cancel();
+    options.signal?.addEventListener("abort", cancel);
+    try {
+      if (options.signal?.aborted === true) cancel();
+      stream.send(request);
+      for await (const response of stream) return response;
+      throw failure(GrpcStatus.Internal, `no response from ${path}`);
+    } finally {
+      options.signal?.removeEventListener("abort", cancel);
+    }
+  }
+
+  stream(path: string, { metadata, timeoutMs }: CallOptions): ChannelStream {
+    const call = this.#host.openCall(path, { identity: this.#identity, metadata });
+    let cancellation: CallFailure | null = null;
+    const release = (): void => {
+      timer?.cancel();
+      this.#streams.delete(stream);
+    };
+    const cancel = (reason: "canceled" | "deadline"): void => {
+      cancellation ??=
+        reason === "deadline"
+          ? failure(GrpcStatus.DeadlineExceeded, "context deadline exceeded")
+          : failure(GrpcStatus.Canceled, "context canceled");
+      release();
+      call.cancel(reason);
+    };
+    const timer =
+      timeoutMs === null ? null : this.#host.timers.after(timeoutMs, () => cancel("deadline"));
+    const stream: ChannelStream = {
+      send: (message) => call.write(message),
+      halfClose: () => call.halfClose(),
+      cancel: () => cancel("canceled"),
+      async *[Symbol.asyncIterator]() {
+        try {
+          yield* call.responses();
+          if (cancellation !== null) throw cancellation;
+        } catch (error) {
+          throw isLocalCallError(error) ? failure(error.status, error.message) : error;
+        } finally {
+          release();
+          call.cancel("canceled");
+        }
+      },
+    };
+    this.#streams.add(stream);
+    return stream;
+  }
+
+  close(): void {
+    this.isOpen = false;
+    for (const stream of this.#streams) stream.cancel();
+    this.#resolveClosed();
+  }
+}
+
+function failure(status: number, message: string): CallFailure {
+  return new CallFailure({ status, message, isSent: true });
+}
+
+/** Checks the name, because an extension's bundle has its own copy of every class. */
+export function isLocalCallError(error: unknown): error is LocalCallError {
+  return error instanceof Error && error.name === "LocalCallError";
+}

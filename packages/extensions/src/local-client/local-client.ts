@@ -1,0 +1,34 @@
+/** The public client library, connected to the local member without a socket. */
+
+import { Client, type Credentials } from "@kvorum/client";
+import { Etcd } from "@kvorum/library";
+import type { ExtensionHost, Identity } from "@kvorum/server/extension";
+import { LocalChannel } from "./local-channel.ts";
+
+/** Longer than the member's own request timeout, whose error is more specific. */
+const CALL_TIMEOUT_MS = 30_000;
+
+type Host = Pick<ExtensionHost, "clock" | "openCall" | "ready" | "stopping" | "timers">;
+
+/**
+ * Returns a client that acts as `caller`: an identity that needs no authentication, or credentials
+ * that the member verifies. Calls wait until the member is ready. The client is closed when
+ * shutdown starts; close it yourself if you stop using it earlier.
+ */
+export function localClient(host: Host, caller: Identity | Credentials): Etcd {
+  const hasCredentials = typeof caller === "object" && "kind" in caller;
+  const client = new Client({
+    endpoints: ["localhost:0"],
+    connect: async () => {
+      await host.ready;
+      return new LocalChannel(host, hasCredentials ? undefined : caller);
+    },
+    credentials: hasCredentials ? caller : null,
+    callTimeoutMs: CALL_TIMEOUT_MS,
+    clock: host.clock,
+    timers: host.timers,
+  });
+  if (host.stopping.aborted) client.close();
+  else host.stopping.addEventListener("abort", () => client.close(), { signal: client.closing });
+  return new Etcd(client);
+}

@@ -1,0 +1,94 @@
+/** Runs an in-memory member with the given extensions inside a test. */
+
+import type { TestContext } from "node:test";
+import { systemClock, systemTimers } from "@kvorum/http2";
+import { Etcd } from "@kvorum/library";
+import { decideStart, type RunningServer, startServer } from "@kvorum/server";
+import type { Extension } from "@kvorum/server/extension";
+import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
+import { extensions as shipped } from "../index.ts";
+
+export interface TestMemberOptions {
+  /** Defaults to the extensions that ship with Kvorum. */
+  readonly extensions?: readonly Extension[];
+  readonly flags?: readonly string[];
+  readonly environment?: Readonly<Record<string, string>>;
+  /** The contents of any file that the member reads, such as `--config-file`. */
+  readonly file?: string;
+}
+
+export interface TestMember {
+  readonly server: RunningServer;
+  readonly url: string;
+  /** A client over the network, without credentials. */
+  readonly etcd: Etcd;
+  /** Everything that the member has logged or printed. */
+  readonly output: readonly string[];
+}
+
+export const LOOPBACK_FLAGS: readonly string[] = [
+  "--data-dir=/data",
+  "--listen-client-urls=http://127.0.0.1:0",
+  "--advertise-client-urls=http://127.0.0.1:0",
+  "--listen-peer-urls=http://127.0.0.1:0",
+  "--bcrypt-cost=4",
+];
+
+export function decide(options: TestMemberOptions) {
+  const output: string[] = [];
+  const write = (text: string): void => void output.push(text);
+  const decision = decideStart({
+    argv: ["etcd", ...LOOPBACK_FLAGS, ...(options.flags ?? [])],
+    environment: options.environment ?? {},
+    extensions: options.extensions ?? shipped,
+    platform: { operatingSystem: "linux", goArchitecture: "amd64", nodeVersion: process.version },
+    clock: systemClock,
+    timers: systemTimers,
+    readFile: () => Buffer.from(options.file ?? ""),
+    writeStdout: write,
+    writeStderr: write,
+    defaultHost: () => null,
+    sink: { write, flush() {}, close() {} },
+  });
+  return { decision, output };
+}
+
+/** The member stops when the test finishes. */
+export async function startTestMember(
+  t: TestContext,
+  options: TestMemberOptions = {},
+): Promise<TestMember> {
+  const { decision, output } = decide(options);
+  if (decision.action === "exit") throw new Error(output.join(""));
+  const fileSystem = new MemoryFileSystem();
+  const server = await startServer(decision.config, decision.log, {
+    clock: systemClock,
+    timers: systemTimers,
+    storage: { fileSystem, engine: memoryEngine({ fileSystem, timers: systemTimers }) },
+    extensions: options.extensions ?? shipped,
+  });
+  const url = `http://127.0.0.1:${server.clientPorts[0]}`;
+  const etcd = new Etcd(url);
+  t.after(async () => {
+    etcd.close();
+    await server.stop();
+  });
+  return { server, url, etcd, output };
+}
+
+/** Adds `root:pw`, and `alice:secret` with access to the prefix `alice/`, then enables auth. */
+export async function enableAuth(etcd: Etcd): Promise<void> {
+  await etcd.auth.addUser("root", "pw");
+  await etcd.auth.addRole("root");
+  await etcd.auth.giveRole("root", "root");
+  await etcd.auth.addUser("alice", "secret");
+  await etcd.auth.addRole("alice");
+  await etcd.auth.allow("alice", "read and write", { prefix: "alice/" });
+  await etcd.auth.giveRole("alice", "alice");
+  await etcd.auth.enable();
+}
+
+/** Polls until `condition` holds. The test's timeout bounds the wait. */
+export async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
+  while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 5));
+}

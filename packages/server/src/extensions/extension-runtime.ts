@@ -1,0 +1,222 @@
+/**
+ * Loads the enabled extensions and connects them to the server. The server calls `start`, `attach`,
+ * `setReady`, `beginShutdown` and `stop`, in that order. Without an interceptor, requests take the
+ * same path as they would without this class.
+ */
+
+import { setMaxListeners } from "node:events";
+import type { LookupFunction } from "node:net";
+import { assert, type Clock, type Timers } from "@kvorum/base";
+import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
+import { EntryTimes } from "@kvorum/member";
+import { RequestError } from "@kvorum/proto";
+import type { Counter, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
+import type { ServerConfig } from "../config/server-config.ts";
+import { GatewayCall } from "../gateway/gateway-call.ts";
+import { plainError } from "../http/plain-answer.ts";
+import type { RouteHandler, RouteTable } from "../http/route-table.ts";
+import type { GrpcMember, MemberWorld } from "../member/grpc-member.ts";
+import { LocalCall, LocalCallError, type LocalStream } from "../services/local-call.ts";
+import type {
+  Extension,
+  ExtensionHost,
+  ExtensionHttpHandler,
+  ExtensionSettings,
+  LocalCaller,
+  ReplicaView,
+} from "./extension.ts";
+import { interceptRoutes, observeProposal } from "./intercepted-calls.ts";
+import { interceptHandler } from "./intercepted-exchange.ts";
+import { InterceptorChain } from "./interceptor-chain.ts";
+import { settingsOf } from "./settings.ts";
+import { Supervisor } from "./supervisor.ts";
+
+export interface ExtensionRuntimeOptions {
+  readonly config: ServerConfig;
+  readonly logger: Logger;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly lookup: LookupFunction;
+  readonly registry: MetricsRegistry;
+  readonly failures: Labelled<Counter>;
+  readonly httpRoutes: RouteTable;
+}
+
+export class ExtensionRuntime {
+  readonly #options: ExtensionRuntimeOptions;
+  readonly #chain = new InterceptorChain();
+  readonly #supervisors: Supervisor[] = [];
+  readonly #stopping = new AbortController();
+  /** The extension that opened each local call. */
+  readonly #apis = new WeakMap<Peer, string>();
+  readonly #ready: Promise<void>;
+  #setReady = (): void => {};
+  #attached: { member: GrpcMember; routes: GrpcRoutes; replica: ReplicaView } | null = null;
+
+  constructor(options: ExtensionRuntimeOptions) {
+    this.#options = options;
+    this.#ready = new Promise((resolve) => {
+      this.#setReady = resolve;
+    });
+    // Each open stream of an extension may listen to the signal.
+    setMaxListeners(0, this.#stopping.signal);
+  }
+
+  /** @throws Error that names the extension if one cannot start. */
+  async start(extensions: readonly Extension[]): Promise<void> {
+    for (const extension of extensions) {
+      const settings = settingsOf(extension, this.#options.config);
+      if (!extension.isEnabled(settings)) continue;
+      try {
+        const module = await extension.load();
+        await module.start(this.#createHost(extension.name, settings));
+      } catch (cause) {
+        const reason = cause instanceof Error ? cause.message : String(cause);
+        throw new Error(`${extension.name}: ${reason}`, { cause });
+      }
+    }
+  }
+
+  /** The hooks through which the member reports proposals. Empty if there is no interceptor. */
+  proposalHooks(): Pick<MemberWorld, "entryTimes" | "wrapWaiter"> {
+    if (this.#chain.isEmpty) return {};
+    const entryTimes = new EntryTimes();
+    return {
+      entryTimes,
+      wrapWaiter: (call, waiter, nowMs) => observeProposal(call, waiter, nowMs, entryTimes),
+    };
+  }
+
+  /** Connects the extensions to the open member. Returns the routes that clients must use. */
+  attach(member: GrpcMember, serviceRoutes: GrpcRoutes): GrpcRoutes {
+    const intercept = (call: CallContext) =>
+      this.#chain.run({
+        api: this.#apis.get(call.peer) ?? (call instanceof GatewayCall ? "gateway" : "grpc"),
+        method: call.path,
+        peer: call.peer,
+        header: (name) => call.metadata(name),
+        user: () => userOf(member, call),
+      });
+    const routes = this.#chain.isEmpty ? serviceRoutes : interceptRoutes(serviceRoutes, intercept);
+    this.#attached = { member, routes, replica: replicaView(member) };
+    return routes;
+  }
+
+  /** Returns `handler` with the interceptors applied. */
+  intercepted(api: string, handler: RouteHandler): RouteHandler {
+    return interceptHandler(this.#chain, api, handler);
+  }
+
+  setReady(): void {
+    this.#setReady();
+  }
+
+  /** Signals tasks and long-lived responses to finish, so that they do not delay the shutdown. */
+  beginShutdown(): void {
+    this.#stopping.abort();
+  }
+
+  async stop(): Promise<void> {
+    this.beginShutdown();
+    await Promise.all(this.#supervisors.map((supervisor) => supervisor.stop()));
+  }
+
+  #createHost(name: string, settings: ExtensionSettings): ExtensionHost {
+    const { clock, failures, httpRoutes, logger, lookup, registry, timers } = this.#options;
+    const log = logger.named(name);
+    const ready = this.#ready;
+    const stopping = this.#stopping.signal;
+    const supervisor = new Supervisor({
+      clock,
+      timers,
+      log,
+      failures: failures.child(name),
+      ready,
+      stopping,
+    });
+    this.#supervisors.push(supervisor);
+    const attached = () => {
+      assert(this.#attached !== null, `extension ${name} used the member before it was ready`);
+      return this.#attached;
+    };
+    return {
+      ...settings,
+      serveHttp: (pattern, handler, options) =>
+        httpRoutes.add(pattern, guardHandler(handler, pattern, supervisor), options),
+      intercept: (interceptor) => {
+        assert(this.#attached === null, `extension ${name} added an interceptor after startup`);
+        this.#chain.add(interceptor, (error) => supervisor.report("interceptor", error));
+      },
+      run: (task, work) => supervisor.run(task, work),
+      runSliced: (job) => supervisor.runSliced(job),
+      onStop: (cleanup) => supervisor.onStop(cleanup),
+      openCall: (path, caller) => this.#openCall(name, attached(), path, caller),
+      get replica() {
+        return attached().replica;
+      },
+      ready,
+      stopping,
+      metrics: registry,
+      log,
+      clock,
+      timers: supervisor.timers,
+      lookup,
+    };
+  }
+
+  #openCall(
+    api: string,
+    { member, routes }: { readonly member: GrpcMember; readonly routes: GrpcRoutes },
+    path: string,
+    { address = "local", identity, metadata = [] }: LocalCaller,
+  ): LocalStream {
+    const route = routes.find(path);
+    if (route === undefined) {
+      const { status, message } = routes.unknownPathFailure(path);
+      throw new LocalCallError(status, message);
+    }
+    const peer: Peer = { address, tlsCommonName: null };
+    this.#apis.set(peer, api);
+    if (identity !== undefined) member.callers.assign(peer, identity);
+    return new LocalCall(route, {
+      peer,
+      metadata: (name) => metadata.find(([key]) => key === name)?.[1],
+    });
+  }
+}
+
+function userOf(member: GrpcMember, call: CallContext): string | null {
+  try {
+    return member.callers.of(call)?.username || null;
+  } catch (error) {
+    if (error instanceof RequestError) return null;
+    throw error;
+  }
+}
+
+function replicaView(member: GrpcMember): ReplicaView {
+  return {
+    id: member.id,
+    clusterId: member.clusterId,
+    get isAuthEnabled() {
+      return member.store.auth.isEnabled;
+    },
+    status: () => member.status(),
+    members: () => member.members(),
+  };
+}
+
+function guardHandler(
+  handler: ExtensionHttpHandler,
+  pattern: string,
+  supervisor: Supervisor,
+): RouteHandler {
+  return (exchange, path, query) => {
+    const handle = async (): Promise<void> => handler(exchange, path, query);
+    handle().catch((error: unknown) => {
+      supervisor.report(pattern, error);
+      if (exchange.hasBegun) exchange.destroy();
+      else plainError(exchange, 500, "500 Internal Server Error");
+    });
+  };
+}

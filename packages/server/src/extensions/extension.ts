@@ -1,0 +1,111 @@
+/**
+ * The interface between the server and its optional features. The server never imports an
+ * extension: the `etcd` command, `kvorum/server` and the test server pass them in.
+ * See packages/extensions/README.md.
+ */
+
+import type { LookupFunction } from "node:net";
+import type { Clock, Timers } from "@kvorum/base";
+import type { MemberStatus } from "@kvorum/member";
+import type { etcdserverpb } from "@kvorum/proto";
+import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
+import type { Identity } from "../auth/callers.ts";
+import type { FlagTable, FlagValues } from "../config/flags.ts";
+import type { ServerConfig } from "../config/server-config.ts";
+import type { HttpExchange } from "../http/exchange.ts";
+import type { RouteOptions } from "../http/route-table.ts";
+import type { LocalStream } from "../services/local-call.ts";
+import type { Interceptor } from "./interceptor.ts";
+
+/** Describes an extension. This part is always loaded, so it must be small. */
+export interface Extension<Flags extends FlagTable = FlagTable> {
+  /** Appears in logs, in metric labels and as the `api` of the extension's requests. */
+  readonly name: string;
+  /** Merged into the command line, `--help`, the `ETCD_*` variables and the configuration file. */
+  readonly flags: Flags;
+  /** Returns why the settings are invalid, or null. An error prevents startup. */
+  validate?(settings: ExtensionSettings<Flags>): string | null;
+  isEnabled(settings: ExtensionSettings<Flags>): boolean;
+  /** Imports the implementation. Called only if the extension is enabled. */
+  load(): Promise<ExtensionModule<Flags>>;
+}
+
+export interface ExtensionModule<Flags extends FlagTable = FlagTable> {
+  /**
+   * Registers the extension's routes, interceptors, tasks and metrics. Runs before the member
+   * opens its data directory; an exception prevents startup.
+   */
+  start(host: ExtensionHost<Flags>): void | Promise<void>;
+}
+
+export interface ExtensionSettings<Flags extends FlagTable = FlagTable> {
+  /** The values of the extension's own flags. */
+  readonly flags: FlagValues<Flags>;
+  /** Whether the user set one of the extension's flags, as opposed to leaving its default. */
+  isSet(flag: keyof Flags & string): boolean;
+  /** The settings of the server, including the flags that etcd defines. */
+  readonly config: ServerConfig;
+}
+
+export interface ExtensionHost<Flags extends FlagTable = FlagTable>
+  extends ExtensionSettings<Flags> {
+  /**
+   * Serves an exact path, or a prefix that ends with a slash, on the client listeners. The route
+   * has no authentication of its own. If the handler throws or rejects, the response is a 500.
+   */
+  serveHttp(pattern: string, handler: ExtensionHttpHandler, options?: RouteOptions): void;
+  /** Adds an interceptor for every client request: gRPC, the gateway, v2 and extensions. */
+  intercept(interceptor: Interceptor): void;
+  /**
+   * Runs a background task once the member serves clients. If the task rejects, it is restarted
+   * with exponential backoff. It must return promptly when `stopping` is aborted.
+   */
+  run(name: string, task: () => Promise<void>): void;
+  /** Runs a long computation within the member's shared time budget. The job yields after each short step. */
+  runSliced<Result>(job: Iterator<unknown, Result>): Promise<Result>;
+  /** Registers cleanup that runs after the last client request and before the member stops. */
+  onStop(cleanup: () => void | Promise<void>): void;
+
+  /**
+   * Opens a gRPC call to this member without a socket. The call passes the same interceptors and
+   * checks as a call from the network. Available once `ready` has resolved.
+   */
+  openCall(path: string, caller: LocalCaller): LocalStream;
+  /** Available once `ready` has resolved, and therefore in every route, interceptor and task. */
+  readonly replica: ReplicaView;
+  /** Resolves when the member serves clients. Stays pending if startup fails. */
+  readonly ready: Promise<void>;
+  /** Aborted when shutdown starts. */
+  readonly stopping: AbortSignal;
+
+  readonly metrics: MetricsRegistry;
+  readonly log: Logger;
+  readonly clock: Clock;
+  /** An exception in a callback is logged and counted instead of stopping the member. */
+  readonly timers: Timers;
+  /** Resolves host names through the member's DNS cache. */
+  readonly lookup: LookupFunction;
+}
+
+export type ExtensionHttpHandler = (
+  exchange: HttpExchange,
+  path: string,
+  query: string,
+) => void | Promise<void>;
+
+export interface LocalCaller {
+  /** Without an identity, the call is authenticated by the `token` in its metadata. */
+  readonly identity?: Identity | undefined;
+  /** The address of the client that the extension is acting for, if any. */
+  readonly address?: string | undefined;
+  readonly metadata?: readonly (readonly [name: string, value: string])[] | undefined;
+}
+
+/** The state of the local member, read without consensus. */
+export interface ReplicaView {
+  readonly id: bigint;
+  readonly clusterId: bigint;
+  readonly isAuthEnabled: boolean;
+  status(): MemberStatus;
+  members(): readonly etcdserverpb.Member[];
+}

@@ -1,0 +1,201 @@
+/**
+ * Applies the interceptors to gRPC methods, whether they are called over HTTP/2, through the gateway
+ * or by an extension. Calls that one service makes to another belong to the outer request.
+ */
+
+import { concatBytes } from "@kvorum/base";
+import {
+  type CallContext,
+  type CancelReason,
+  GrpcRoutes,
+  type Peer,
+  type StreamCall,
+  type UnaryCall,
+} from "@kvorum/http2";
+import type { EntryTimes, Waiter } from "@kvorum/member";
+import { GrpcStatus } from "@kvorum/proto";
+import { InnerCall } from "../services/inner-calls.ts";
+import type { Interception } from "./interceptor-chain.ts";
+
+/** Returns a copy of `routes` whose handlers run `intercept` first. */
+export function interceptRoutes(
+  routes: GrpcRoutes,
+  intercept: (call: CallContext) => Interception | null,
+): GrpcRoutes {
+  /** Returns the call to pass to the handler, or null if it was rejected. */
+  const admit = <Call extends UnaryCall | StreamCall>(
+    call: Call,
+    request: Uint8Array | null,
+    Observed: new (call: Call, interception: Interception) => Call,
+  ): Call | null => {
+    const interception = intercept(call);
+    if (interception === null) return call;
+    if (request !== null) interception.received(request);
+    const observed = new Observed(call, interception);
+    const { rejection } = interception;
+    if (rejection === null) return observed;
+    observed.fail(rejection.status, rejection.message);
+    return null;
+  };
+  const intercepted = new GrpcRoutes();
+  for (const { path, unaryHandler, serverStreamHandler, bidiStreamHandler } of routes.all()) {
+    if (unaryHandler !== null) {
+      intercepted.unary(path, (request, call) => {
+        const admitted = admit(call, request, ObservedUnaryCall);
+        if (admitted !== null) unaryHandler(request, admitted);
+      });
+    } else if (serverStreamHandler !== null) {
+      intercepted.serverStream(path, (request, call) => {
+        const admitted = admit(call, request, ObservedStreamCall);
+        if (admitted !== null) serverStreamHandler(request, admitted);
+      });
+    } else if (bidiStreamHandler !== null) {
+      intercepted.bidiStream(path, (call) => {
+        const admitted = admit(call, null, ObservedStreamCall);
+        if (admitted !== null) bidiStreamHandler(admitted);
+      });
+    }
+  }
+  return intercepted;
+}
+
+/** Wraps the waiter of a proposal so that the observers of `call`, if any, learn its outcome. */
+export function observeProposal(
+  call: CallContext,
+  waiter: Waiter,
+  proposedMs: number,
+  times: EntryTimes,
+): Waiter {
+  const outer = call instanceof InnerCall ? call.outer : call;
+  if (!(outer instanceof ObservedCall)) return waiter;
+  const { interception } = outer;
+  return {
+    get isWanted() {
+      return waiter.isWanted ?? true;
+    },
+    settled(outcome) {
+      const error = outcome.error?.message ?? null;
+      interception.proposalSettled({ proposedMs, phases: times.current(), error });
+      waiter.settled(outcome);
+    },
+    failed(error) {
+      interception.proposalSettled({ proposedMs, phases: null, error: error.message });
+      waiter.failed(error);
+    },
+  };
+}
+
+abstract class ObservedCall<Call extends UnaryCall | StreamCall> implements CallContext {
+  readonly interception: Interception;
+  protected readonly call: Call;
+
+  constructor(call: Call, interception: Interception) {
+    this.call = call;
+    this.interception = interception;
+  }
+
+  get path(): string {
+    return this.call.path;
+  }
+  get deadlineMs(): number | null {
+    return this.call.deadlineMs;
+  }
+  get peer(): Peer {
+    return this.call.peer;
+  }
+  get isOpen(): boolean {
+    return this.call.isOpen;
+  }
+
+  metadata(name: string): string | undefined {
+    return this.call.metadata(name);
+  }
+
+  onCancel(callback: (reason: CancelReason) => void): void {
+    this.call.onCancel((reason) => {
+      const status = reason === "deadline" ? GrpcStatus.DeadlineExceeded : GrpcStatus.Canceled;
+      this.interception.finished({ status, message: "" });
+      callback(reason);
+    });
+  }
+
+  onDrain(callback: () => void): void {
+    this.call.onDrain(callback);
+  }
+
+  fail(status: number, message: string): void {
+    this.finish(status, message);
+    this.call.fail(status, message);
+  }
+
+  /** Must run before the call is closed: afterwards `isOpen` no longer shows a cancellation. */
+  protected finish(status: number, message = ""): void {
+    this.interception.finished({ status: this.isOpen ? status : GrpcStatus.Canceled, message });
+  }
+}
+
+class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
+  respond(message: Uint8Array): void {
+    this.interception.sent(() => message);
+    this.finish(GrpcStatus.OK);
+    this.call.respond(message);
+  }
+
+  respondJoined(head: Uint8Array, body: Uint8Array): void {
+    this.interception.sent(() => concatBytes([head, body]));
+    this.finish(GrpcStatus.OK);
+    this.call.respondJoined(head, body);
+  }
+
+  respondInParts(messageBytes: number): void {
+    this.call.respondInParts(messageBytes);
+  }
+
+  respondPart(part: Uint8Array): boolean {
+    const wasOpen = this.isOpen;
+    const canContinue = this.call.respondPart(part);
+    // The last part closes the call.
+    if (wasOpen && !this.isOpen) this.interception.finished({ status: GrpcStatus.OK, message: "" });
+    return canContinue;
+  }
+}
+
+class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall {
+  get bufferedBytes(): number {
+    return this.call.bufferedBytes;
+  }
+
+  onMessage(callback: (message: Uint8Array) => void): void {
+    this.call.onMessage((message) => {
+      this.interception.received(message);
+      callback(message);
+    });
+  }
+
+  onHalfClose(callback: () => void): void {
+    this.call.onHalfClose(callback);
+  }
+
+  send(message: Uint8Array): boolean {
+    this.interception.sent(() => message);
+    return this.call.send(message);
+  }
+
+  sendJoined(head: Uint8Array, body: Uint8Array): boolean {
+    this.interception.sent(() => concatBytes([head, body]));
+    return this.call.sendJoined(head, body);
+  }
+
+  pauseReading(): void {
+    this.call.pauseReading();
+  }
+
+  resumeReading(): void {
+    this.call.resumeReading();
+  }
+
+  end(): void {
+    this.finish(GrpcStatus.OK);
+    this.call.end();
+  }
+}

@@ -1,0 +1,12 @@
+/** Limits of the extension runtime. */
+
+/** Delay before a failed background task is restarted. It doubles with each consecutive failure. */
+export const TASK_RETRY_INITIAL_MS = 100;
+/** The longest such delay. A task that ran this long before it failed starts over at the initial delay. */
+export const TASK_RETRY_MAX_MS = 30_000;
+
+/** How long shutdown waits for an extension's tasks and cleanup before it logs a warning and proceeds. */
+export const STOP_TIMEOUT_MS = 3000;
+
+/** An extension's failures are logged at most once per interval. All of them are counted. */
+export const FAILURE_LOG_INTERVAL_MS = 1000;

@@ -1,0 +1,32 @@
+/** Keeps programs working that were written against the first release of `@kvorum/server`. */
+
+import { systemClock, systemTimers } from "@kvorum/http2";
+import type { Logger } from "@kvorum/telemetry";
+import type { ServerConfig } from "./config/server-config.ts";
+import type { Extension } from "./extensions/extension.ts";
+import { type RunningServer, startServer as start } from "./server.ts";
+import type { Ports } from "./server-ports.ts";
+
+/** Resolved at run time only, because the extensions are built after this package. */
+const EXTENSIONS_PACKAGE: string = "@kvorum/extensions";
+
+/**
+ * Opens the member and resolves when it serves clients.
+ *
+ * Callers from the first release pass no extensions, but expect etcd's own flags to work. For them,
+ * the extensions that implement `--enable-pprof` and `--enable-distributed-tracing` are loaded here.
+ *
+ * @throws StartRefused (logged), or the error from opening the disk or binding a port.
+ */
+export async function startServer(
+  config: ServerConfig,
+  logger: Logger,
+  ports: Ports = { clock: systemClock, timers: systemTimers },
+): Promise<RunningServer> {
+  if (ports.extensions !== undefined || !(config.enablePprof || config.tracing)) {
+    return await start(config, logger, ports);
+  }
+  const { extensions } = (await import(EXTENSIONS_PACKAGE)) as { extensions: readonly Extension[] };
+  const ofEtcd = extensions.filter(({ name }) => name === "pprof" || name === "tracing");
+  return await start(config, logger, { ...ports, extensions: ofEtcd });
+}

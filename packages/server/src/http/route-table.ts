@@ -1,0 +1,48 @@
+/** The routes of the client listeners, by exact path or by prefix. */
+
+import { assert } from "@kvorum/base";
+import type { HttpExchange } from "./exchange.ts";
+
+/** Handles one route. `path` is percent-decoded; `query` is the raw query string. */
+export type RouteHandler = (exchange: HttpExchange, path: string, query: string) => void;
+
+export interface RouteOptions {
+  /**
+   * Skips the processing that etcd applies to its own routes: the redirect to a cleaned path, the
+   * CORS headers of `--cors` and the response to OPTIONS. `--host-whitelist` still applies.
+   */
+  readonly isRaw?: boolean;
+}
+
+export interface HttpRoute extends RouteOptions {
+  readonly handler: RouteHandler;
+}
+
+export class RouteTable {
+  readonly #routes = new Map<string, HttpRoute>();
+  /** Longest first, so that the most specific prefix wins. */
+  readonly #prefixes: string[] = [];
+
+  /** @param pattern - an exact path, or a prefix if it ends with a slash. */
+  add(pattern: string, handler: RouteHandler, options: RouteOptions = {}): void {
+    assert(pattern.startsWith("/"), `HTTP route ${pattern} does not start with a slash`);
+    assert(!this.#routes.has(pattern), `HTTP route ${pattern} is registered twice`);
+    this.#routes.set(pattern, { ...options, handler });
+    if (!pattern.endsWith("/")) return;
+    this.#prefixes.push(pattern);
+    this.#prefixes.sort((a, b) => b.length - a.length);
+  }
+
+  find(path: string): HttpRoute | undefined {
+    return this.#routes.get(this.#routes.has(path) ? path : this.#prefixOf(path));
+  }
+
+  /** Whether `path` is a registered prefix without its trailing slash. */
+  lacksTrailingSlash(path: string): boolean {
+    return this.#routes.has(`${path}/`);
+  }
+
+  #prefixOf(path: string): string {
+    return this.#prefixes.find((prefix) => path.startsWith(prefix)) ?? "";
+  }
+}

@@ -1,0 +1,221 @@
+/**
+ * A gRPC call that never leaves the process. The handler sees an ordinary `UnaryCall` or
+ * `StreamCall`; the caller sends messages and iterates over the responses.
+ */
+
+import { concatBytes } from "@kvorum/base";
+import type { CancelReason, Peer, Route, StreamCall, UnaryCall } from "@kvorum/http2";
+import { GrpcStatus } from "@kvorum/proto";
+import { MAX_LOCAL_QUEUED_BYTES, MAX_LOCAL_QUEUED_MESSAGES } from "./limits.ts";
+
+/** A local call finished with a status other than OK. */
+export class LocalCallError extends Error {
+  override readonly name = "LocalCallError";
+  readonly status: number;
+
+  constructor(status: number, message: string) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** The caller's side of a local call. */
+export interface LocalStream {
+  /** Sends a request message. The first message starts the handler. */
+  write(message: Uint8Array): void;
+  halfClose(): void;
+  /** Cancels the call. `responses()` then finishes without an error. */
+  cancel(reason: CancelReason): void;
+  /** Yields the responses until the call finishes. @throws LocalCallError */
+  responses(): AsyncGenerator<Uint8Array, void, void>;
+}
+
+export interface LocalCallOrigin {
+  readonly peer: Peer;
+  metadata(name: string): string | undefined;
+}
+
+const noop = (): void => {};
+
+export class LocalCall implements LocalStream, UnaryCall, StreamCall {
+  /** The caller enforces its own timeout by canceling the call. */
+  readonly deadlineMs = null;
+  isOpen = true;
+  bufferedBytes = 0;
+  readonly #route: Route;
+  readonly #origin: LocalCallOrigin;
+  readonly #responses: Uint8Array[] = [];
+  /** Request messages that arrived while the handler had paused reading; null marks a half-close. */
+  readonly #requests: (Uint8Array | null)[] = [];
+  #error: LocalCallError | null = null;
+  #isStarted = false;
+  #isPaused = false;
+  #needsDrain = false;
+  /** A response that the handler is delivering in parts. */
+  #partial: { readonly message: Uint8Array; filledBytes: number } | null = null;
+  #wake = noop;
+  #onCancel: (reason: CancelReason) => void = noop;
+  #onMessage: (message: Uint8Array) => void = noop;
+  #onHalfClose = noop;
+  #onDrain = noop;
+
+  constructor(route: Route, origin: LocalCallOrigin) {
+    this.#route = route;
+    this.#origin = origin;
+  }
+
+  // The caller's side --------------------------------------------------------------------------
+
+  write(message: Uint8Array): void {
+    if (!this.isOpen) return;
+    const route = this.#route;
+    if (!this.#isStarted) {
+      this.#isStarted = true;
+      route.unaryHandler?.(message, this);
+      route.serverStreamHandler?.(message, this);
+      route.bidiStreamHandler?.(this);
+    }
+    if (route.isBidi) this.#deliver(message);
+  }
+
+  halfClose(): void {
+    if (this.#route.isBidi) this.#deliver(null);
+  }
+
+  cancel(reason: CancelReason): void {
+    if (!this.isOpen) return;
+    this.#close();
+    this.#onCancel(reason);
+  }
+
+  async *responses(): AsyncGenerator<Uint8Array, void, void> {
+    for (;;) {
+      const message = this.#responses.shift();
+      if (message !== undefined) {
+        this.bufferedBytes -= message.length;
+        yield message;
+      } else if (this.#error !== null) {
+        throw this.#error;
+      } else if (!this.isOpen) {
+        return;
+      } else if (this.#needsDrain) {
+        this.#needsDrain = false;
+        this.#onDrain();
+      } else {
+        await new Promise<void>((resolve) => {
+          this.#wake = resolve;
+        });
+      }
+    }
+  }
+
+  /** Runs a unary call and returns its response. @throws LocalCallError */
+  async unary(request: Uint8Array): Promise<Uint8Array> {
+    this.write(request);
+    for await (const message of this.responses()) return message;
+    throw new LocalCallError(GrpcStatus.Canceled, "context canceled");
+  }
+
+  #deliver(...messages: (Uint8Array | null)[]): void {
+    this.#requests.push(...messages);
+    while (this.isOpen && !this.#isPaused && this.#requests.length > 0) {
+      const message = this.#requests.shift();
+      if (message) this.#onMessage(message);
+      else this.#onHalfClose();
+    }
+  }
+
+  // The handler's side -------------------------------------------------------------------------
+
+  get path(): string {
+    return this.#route.path;
+  }
+  get peer(): Peer {
+    return this.#origin.peer;
+  }
+
+  metadata(name: string): string | undefined {
+    return this.#origin.metadata(name);
+  }
+
+  onCancel(callback: (reason: CancelReason) => void): void {
+    this.#onCancel = callback;
+  }
+  onMessage(callback: (message: Uint8Array) => void): void {
+    this.#onMessage = callback;
+  }
+  onHalfClose(callback: () => void): void {
+    this.#onHalfClose = callback;
+  }
+  onDrain(callback: () => void): void {
+    this.#onDrain = callback;
+  }
+
+  pauseReading(): void {
+    this.#isPaused = true;
+  }
+
+  resumeReading(): void {
+    this.#isPaused = false;
+    this.#deliver();
+  }
+
+  respond(message: Uint8Array): void {
+    this.send(message);
+    this.end();
+  }
+
+  respondJoined(head: Uint8Array, body: Uint8Array): void {
+    this.sendJoined(head, body);
+    this.end();
+  }
+
+  respondInParts(messageBytes: number): void {
+    this.#partial = { message: new Uint8Array(messageBytes), filledBytes: 0 };
+  }
+
+  respondPart(part: Uint8Array): boolean {
+    const partial = this.#partial;
+    if (partial === null || !this.isOpen) return false;
+    partial.message.set(part, partial.filledBytes);
+    partial.filledBytes += part.length;
+    if (partial.filledBytes < partial.message.length) return true;
+    this.#enqueue(partial.message);
+    this.end();
+    return false;
+  }
+
+  send(message: Uint8Array): boolean {
+    return this.#enqueue(new Uint8Array(message));
+  }
+
+  sendJoined(head: Uint8Array, body: Uint8Array): boolean {
+    return this.#enqueue(concatBytes([head, body]));
+  }
+
+  end(): void {
+    if (this.isOpen) this.#close();
+  }
+
+  fail(status: number, message: string): void {
+    if (!this.isOpen) return;
+    this.#error = new LocalCallError(status, message);
+    this.#close();
+  }
+
+  #enqueue(message: Uint8Array): boolean {
+    if (!this.isOpen) return true;
+    this.#responses.push(message);
+    this.bufferedBytes += message.length;
+    this.#needsDrain =
+      this.#responses.length >= MAX_LOCAL_QUEUED_MESSAGES ||
+      this.bufferedBytes >= MAX_LOCAL_QUEUED_BYTES;
+    this.#wake();
+    return !this.#needsDrain;
+  }
+
+  #close(): void {
+    this.isOpen = false;
+    this.#wake();
+  }
+}
