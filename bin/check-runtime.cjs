@@ -1,12 +1,12 @@
-// An outdated Node.js has to understand this file to be able to say that it is outdated: only what
-// every version knows.
+// An outdated Node.js must be able to parse this file to report that it is outdated, so the file uses
+// no recent syntax.
 
-/** Ends the process with one line where package.json asks for a newer Node.js. */
+/** Exits with a one-line message if package.json requires a newer Node.js. */
 exports.checkRuntime = (program) => {
   const wanted = require("../package.json").engines.node.replace(">=", "").split(".").map(Number);
   const found = process.versions.node.split(".").map(Number);
   if (found[0] > wanted[0] || (found[0] === wanted[0] && found[1] >= wanted[1])) return;
-  const least = `${wanted[0]}.${wanted[1]}`;
-  console.error(`${program}: needs Node.js ${least} or later; this is ${process.version}`);
+  const minimum = `${wanted[0]}.${wanted[1]}`;
+  console.error(`${program}: needs Node.js ${minimum} or later; this is ${process.version}`);
   process.exit(1);
 };

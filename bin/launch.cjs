@@ -1,7 +1,7 @@
-// Runs a command: its bundle or, in a checkout where a package was built after the bundle, the
-// package itself.
+// Runs the bundle of a command. In a checkout in which a package was compiled after the bundle, it runs
+// the compiled packages instead.
 
-// Node.js would open its debugger, to which every local user may connect.
+// By default SIGUSR1 opens the Node.js inspector, to which any local user can connect.
 process.on("SIGUSR1", () => {});
 
 require("./check-runtime.cjs").checkRuntime(process.argv[1].replace(/^.*[\\/]/, ""));
@@ -10,12 +10,11 @@ const { join } = require("node:path");
 const { pathToFileURL } = require("node:url");
 
 const root = join(__dirname, "..");
-/** Each is the main.ts of the package with its name. */
+/** Each command is the main.ts of the package with the same name. */
 const commands = ["etcd", "etcdctl", "etcdutl"];
 
 function isStale(bundle) {
   const packages = join(root, "packages");
-  // Only a checkout has them.
   if (!existsSync(packages)) return false;
   const bundledAt = existsSync(bundle) ? statSync(bundle).mtimeMs : 0;
   return readdirSync(packages).some((name) => {
@@ -25,7 +24,7 @@ function isStale(bundle) {
 }
 
 exports.commands = commands;
-/** What only `kvorum` runs. */
+/** Commands that are available only as `kvorum COMMAND`. */
 exports.tools = ["test-server"];
 
 exports.launch = (command) => {
@@ -40,12 +39,12 @@ exports.launch = (command) => {
   else requireOrExplain(bundle, command);
 };
 
-/** Prebuilt packages load where their C library is: one line says so elsewhere. */
+/** Reports a native addon that is missing or needs another C library in one line. */
 function requireOrExplain(bundle, command) {
   try {
     require(bundle);
   } catch (error) {
-    if (error.code !== "ERR_DLOPEN_FAILED") throw error;
+    if (error.code !== "ERR_DLOPEN_FAILED" && error.code !== "ERR_ADDON_MISSING") throw error;
     const reason = error.message.split("\n")[0];
     console.error(`${command}: needs Linux with glibc 2.34 or later, or macOS (${reason})`);
     process.exit(1);

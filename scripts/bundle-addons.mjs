@@ -1,65 +1,71 @@
-// Packages with native code that every start needs take most of it for the search of their binary. In
-// a bundle they look first where npm puts it on Linux with glibc. Anywhere else, or if it does not
-// load there, the package's own search goes on as before: these packages must be installed either way.
+// Loads the native addons that every member needs directly from their platform packages. The generic
+// search in their wrappers costs a member about 40 ms of CPU time at startup (docs/decisions/0007).
 
-/** Tried in their order; `undefined` if none loads. musl would load glibc's too, and crash. */
-const findAddon = `
-function findAddon(...names) {
-  if (process.platform !== "linux" || require("node:fs").existsSync("/etc/alpine-release")) return;
+const prelude = `
+const { arch, platform, versions } = process;
+// musl would load a glibc binary without an error, and crash later.
+const isMusl = platform === "linux" && require("node:fs").existsSync("/etc/alpine-release");
+const isGlibc = platform === "linux" && !isMusl;
+/** Returns the first module that loads, or the result of onFailure(lastError). */
+function requireFirst(names, onFailure) {
+  let lastError;
   for (const name of names) {
     try {
       return require(name);
-    } catch {}
+    } catch (error) {
+      lastError = error;
+    }
   }
+  return onFailure(lastError);
 }
-const { arch, versions } = process;
 `;
 
-/** What stands in for an import, by its name and the package that imports it. */
+/** The replacement for each import, selected by its specifier and by the importing file. */
 const addons = [
   {
+    // There is no fallback to lmdb's search: the published package depends only on lmdb's binaries.
     filter: /^node-gyp-build-optional-packages$/,
     importer: /\/lmdb\//,
     text: `
-      const folder = \`@lmdb/lmdb-linux-\${arch}\`;
-      const found = findAddon(
-        \`\${folder}/node.abi\${versions.modules}.glibc.node\`,
-        \`\${folder}/node.napi.glibc.node\`,
-      );
-      const search = () => require("node-gyp-build-optional-packages")(
-        require("node:path").join(require.resolve("lmdb"), "../.."),
-      );
-      module.exports = () => found ?? search();`,
+      const name = \`@lmdb/lmdb-\${platform}-\${arch}\`;
+      const libc = isGlibc ? ".glibc" : isMusl ? ".musl" : "";
+      const files = [\`abi\${versions.modules}\`, "napi"].map((abi) => \`\${name}/node.\${abi}\${libc}.node\`);
+      module.exports = () => requireFirst(files, (cause) => {
+        if (cause.code !== "MODULE_NOT_FOUND") throw cause;
+        const message = \`\${name} is not installed; optional dependencies must not be omitted\`;
+        throw Object.assign(new Error(message, { cause }), { code: "ERR_ADDON_MISSING" });
+      });`,
   },
   {
     filter: /^\.\/binding$/,
     importer: /\/fs-native-extensions\//,
     text: `
       const path = \`fs-native-extensions/prebuilds/linux-\${arch}/fs-native-extensions.node\`;
-      module.exports = findAddon(path) ?? require("fs-native-extensions/binding");`,
+      module.exports = requireFirst(isGlibc ? [path] : [], () => require("fs-native-extensions/binding"));`,
   },
   {
     filter: /^@node-rs\/crc32$/,
     importer: /./,
     text: `
-      module.exports = findAddon(\`@node-rs/crc32-linux-\${arch}-gnu\`) ?? require("@node-rs/crc32");`,
+      const name = \`@node-rs/crc32-linux-\${arch}-gnu\`;
+      module.exports = requireFirst(isGlibc ? [name] : [], () => require("@node-rs/crc32"));`,
   },
   {
-    // The default encoding of lmdb. The store hands it bytes, and chooses "binary".
+    // lmdb's default value encoding. The store always selects "binary".
     filter: /^msgpackr$/,
     importer: /\/lmdb\//,
     text: `
       exports.Encoder = class {
         constructor() {
-          throw new Error("the bundle has no encoder for values");
+          throw new Error("the bundle does not include msgpackr");
         }
       };`,
   },
 ];
 
-/** For esbuild. */
-export const quickAddons = {
-  name: "quick-addons",
+/** An esbuild plugin. */
+export const directAddons = {
+  name: "direct-addons",
   setup(build) {
     build.onResolve({ filter: /./, namespace: "addon" }, ({ path }) => ({ path, external: true }));
     for (const [index, { filter, importer }] of addons.entries()) {
@@ -70,11 +76,11 @@ export const quickAddons = {
       );
     }
     build.onLoad({ filter: /./, namespace: "addon" }, ({ path }) => ({
-      contents: findAddon + addons[Number(path)].text,
+      contents: prelude + addons[Number(path)].text,
       loader: "js",
     }));
   },
 };
 
-/** Which the bundle contains, but for their binaries. */
+/** Packages whose JavaScript is part of the bundles. Their binaries stay in node_modules. */
 export const bundledPackages = ["lmdb", "fs-native-extensions", "@node-rs/crc32"];

@@ -1,22 +1,22 @@
-// Lets a bundle load Node's larger modules when it first uses them, not when it starts: a member
-// without TLS never needs `tls`, and few ever write a profile.
+// Loads Node's larger built-in modules on first use instead of at startup: a member without TLS never
+// needs `tls`, for example. This saves about 25 ms of CPU time per command (docs/decisions/0007).
 
 import { createRequire } from "node:module";
 
 const require = createRequire(import.meta.url);
 
-/** Loaded by Node itself before it runs anything. */
+/** Node.js loads these before it runs any script. */
 const always = new Set(["buffer", "events", "fs", "module", "path", "process", "timers", "url"]);
 
-/** For esbuild. */
-export const lateBuiltins = {
-  name: "late-builtins",
+/** An esbuild plugin. */
+export const lazyBuiltins = {
+  name: "lazy-builtins",
   setup(build) {
     build.onResolve({ filter: /^(node:)?[a-z_]+(\/[a-z]+)?$/ }, ({ path, kind, namespace }) => {
       const name = path.replace(/^node:/, "");
-      const isLate =
+      const isLazy =
         kind === "import-statement" && namespace === "file" && !always.has(name) && isBuiltin(name);
-      return isLate ? { path: name, namespace: "builtin" } : null;
+      return isLazy ? { path: name, namespace: "builtin" } : null;
     });
     build.onResolve({ filter: /./, namespace: "builtin" }, ({ path }) => ({
       path,

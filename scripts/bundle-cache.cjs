@@ -1,9 +1,8 @@
-// What V8 made of the bundle beside this file, <name>.code.cjs: a start that has it reads compiled
-// functions instead of compiling them. It is kept in <name>.<build>.<V8>.cache, if this user may write
-// there. The name tells builds apart, and what V8 makes its code for: version, flags, processor.
-// Whatever is wrong with the cache costs time and nothing else.
+// V8's code cache for the bundle next to this file, <name>.code.cjs. With it, startup reads bytecode
+// instead of compiling. It is stored in <name>.<build>.<V8>.cache if the directory is writable. The name
+// identifies the build and the V8 version, flags and CPU. A missing or corrupt cache only costs time.
 //
-// `npm run build` puts this text before bundle-start.cjs and library-start.cjs.
+// `npm run build` prepends this file to bundle-start.cjs and library-start.cjs.
 "use strict";
 
 const fs = require("node:fs");
@@ -12,29 +11,29 @@ const v8 = require("node:v8");
 const vm = require("node:vm");
 const { crc32 } = require("node:zlib");
 
-/** Of one build: for several versions of Node, or flags, that take turns. Further ones get none. */
+/** Per build. Each Node.js version and set of V8 flags needs one; further combinations are not cached. */
 const MAX_CACHES = 8;
-/** Behind the compiled code: V8 copies all of that unless it begins at a multiple of 8. */
+/** The checksum follows the data, because V8 copies data that is not aligned to 8 bytes. */
 const CHECKSUM_BYTES = 4;
 
 const codePath = __filename.replace(/\.cjs$/, ".code.cjs");
 const folder = dirname(codePath);
 
-// biome-ignore lint/correctness/noUnusedVariables: for the text that follows this one
+// biome-ignore lint/correctness/noUnusedVariables: used by the code that the build appends
 class CompiledCode {
-  /** @param code - its first line names the build */
+  /** @param code - the bundle, with the build ID in its first line */
   constructor(code) {
     this.code = code;
     const build = /^.*\/\/ build (\w+)/.exec(code)?.[1];
-    this.ownCaches = `${basename(__filename, ".cjs")}.${build}.`;
-    this.path = join(folder, `${this.ownCaches}${v8.cachedDataVersionTag()}.cache`);
+    this.prefix = `${basename(__filename, ".cjs")}.${build}.`;
+    this.path = join(folder, `${this.prefix}${v8.cachedDataVersionTag()}.cache`);
   }
 
   compile(cachedData) {
     return new vm.Script(this.code, { filename: codePath, cachedData });
   }
 
-  /** The script with its functions as they were kept; undefined where V8 has to begin anew. */
+  /** Returns the script with its cached bytecode, or undefined if there is no usable cache. */
   restore() {
     const compiled = this.#read();
     if (compiled === undefined) return undefined;
@@ -42,7 +41,7 @@ class CompiledCode {
     return script.cachedDataRejected ? undefined : script;
   }
 
-  /** Undefined if there is nothing, or something damaged, on which V8 could crash. */
+  /** Returns undefined if the cache is missing or corrupt. Corrupt data could crash V8. */
   #read() {
     if (crc32 === undefined) return undefined;
     try {
@@ -54,25 +53,25 @@ class CompiledCode {
     }
   }
 
-  /** Whether there is room for a cache, and this user may write it. */
+  /** Returns whether another cache is allowed and the directory is writable. */
   prepare() {
     if (crc32 === undefined) return false;
     try {
       fs.accessSync(folder, fs.constants.W_OK);
-      return this.#makeRoom();
+      return this.#evict();
     } catch {
       return false;
     }
   }
 
-  /** After `prepare`: keeps the functions of the script that are compiled by now. */
-  keep(script) {
+  /** Saves the functions of `script` that are compiled so far. Call `prepare` first. */
+  save(script) {
     const partialPath = `${this.path}.${process.pid}.${process.hrtime()[1]}`;
     try {
       const compiled = script.createCachedData();
       const checksum = Buffer.alloc(CHECKSUM_BYTES);
       checksum.writeUInt32LE(crc32(compiled));
-      // Only a whole file gets the name that is looked for. Whoever may run the bundle may read it.
+      // The rename publishes only a complete file, with the read permissions of the bundle.
       const file = fs.openSync(partialPath, "wx", 0o600);
       try {
         fs.writevSync(file, [compiled, checksum]);
@@ -87,14 +86,13 @@ class CompiledCode {
     }
   }
 
-  /** Drops the caches of older builds. False if this one has too many already. */
-  #makeRoom() {
-    const command = this.ownCaches.slice(0, this.ownCaches.indexOf(".") + 1);
+  /** Deletes the caches of other builds. Returns false if this build has MAX_CACHES already. */
+  #evict() {
+    const command = this.prefix.slice(0, this.prefix.indexOf(".") + 1);
     const names = fs.readdirSync(folder).filter((name) => name.endsWith(".cache"));
     for (const name of names) {
-      if (name.startsWith(command) && !name.startsWith(this.ownCaches))
-        fs.rmSync(join(folder, name));
+      if (name.startsWith(command) && !name.startsWith(this.prefix)) fs.rmSync(join(folder, name));
     }
-    return names.filter((name) => name.startsWith(this.ownCaches)).length < MAX_CACHES;
+    return names.filter((name) => name.startsWith(this.prefix)).length < MAX_CACHES;
   }
 }

@@ -1,10 +1,10 @@
-// Starts the bundle of a command. `npm run build` copies this, behind bundle-cache.cjs, to <command>.cjs.
-// The first start that finds no compiled code for its Node compiles all of it and keeps it.
+// Runs the bundle of a command. `npm run build` writes bundle-cache.cjs and this file to <command>.cjs.
+// If there is no code cache for this Node.js, it compiles the whole bundle and saves one.
 
-// The bundle is ASCII, which V8 keeps and reads as it is.
+// The bundle is ASCII, which V8 stores as a one-byte string without decoding.
 const compiledCode = new CompiledCode(fs.readFileSync(codePath, "latin1"));
 
-/** Every function, not only those that this start will need. */
+/** Compiles every function, not only those that this process calls. */
 function compileAhead() {
   if (!compiledCode.prepare()) return compiledCode.compile();
   v8.setFlagsFromString("--no-lazy");
@@ -14,7 +14,7 @@ function compileAhead() {
   } finally {
     v8.setFlagsFromString("--lazy");
   }
-  compiledCode.keep(script);
+  compiledCode.save(script);
   return script;
 }
 

@@ -1,42 +1,44 @@
-// One bundle for each command, so that a start reads one module instead of hundreds, and one for each
-// library of the npm package (scripts/bundle-libraries.mjs). `npm run build` ends with it. In dist
-// there are then, for the etcd command and its like:
+// The last step of `npm run build`: writes one bundle per command, so that startup reads one module
+// instead of hundreds, and the libraries of the npm packages (bundle-libraries.mjs, bundle-client.mjs).
+// For the etcd command, for example, dist then contains:
 //
-// - etcd.cjs: what node runs; it starts the bundle (scripts/bundle-start.cjs)
-// - etcd.code.cjs: the bundle, made from the compiled packages (and scripts/bundle-shrink.mjs)
-// - etcd.code.places: where the code of the bundle stood in the sources: log lines and stack
-//   traces then name those (scripts/bundle-places.cjs)
-// - etcd.<build>.<V8>.cache: compiled functions, made by the first start of a user who may write here
+// - etcd.cjs: the entry point, which loads the bundle (bundle-start.cjs)
+// - etcd.code.cjs: the bundle
+// - etcd.code.lines: source locations for log lines and stack traces (bundle-source-map.cjs)
+// - etcd.<build>.<V8>.cache: V8's code cache, written at the first startup if dist is writable
 //
-// Whoever ships the commands ships the first three, and beside them as packages those that a bundle
-// leaves out or whose binaries it needs: outsidePackages(). The caches belong to one
-// machine: let the installation end with `etcd --version` and its like instead, which makes them.
+// Releases contain the first three. A code cache is valid only on the host that wrote it.
 
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { createRequire } from "node:module";
 import { join, relative, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
-import { bundledPackages, quickAddons } from "./bundle-addons.mjs";
-import { lateBuiltins } from "./bundle-builtins.mjs";
-import { bundleLibraries, libraryNames } from "./bundle-libraries.mjs";
-import { shrink } from "./bundle-shrink.mjs";
+import { bundleClient } from "./bundle-client.mjs";
+import { bundleLibraries, libraryNames, writeLibraryDeclarations } from "./bundle-libraries.mjs";
+import { BUNDLE_URL, commit, commonOptions, readScript, root, target } from "./bundle-options.mjs";
+import { sourceTable } from "./bundle-source-table.mjs";
 
-const root = fileURLToPath(new URL("..", import.meta.url));
-const target = join(root, "dist");
-const unknownBuild = "0".repeat(16);
-/** What Node would put around a module; what starts the bundle must not copy megabytes for it. */
-const head = `(function (exports, require, module, __filename, __dirname) { // build ${unknownBuild}
-// After a change by hand remove the .cache files beside this one.
-const bundleUrl = require("node:url").pathToFileURL(__filename).href;
-${readFileSync(join(root, "scripts", "bundle-places.cjs"), "utf8")}`;
+const BUILD_PLACEHOLDER = "0".repeat(16);
+/** Includes Node's module wrapper, because adding it at startup would copy the whole bundle. */
+const header = `(function (exports, require, module, __filename, __dirname) { // build ${BUILD_PLACEHOLDER}
+// After editing this file, delete the .cache files in this directory.
+${BUNDLE_URL}
+${readScript("bundle-source-map.cjs")}`;
 const launcher = createRequire(import.meta.url)("../bin/launch.cjs");
 const commands = [...launcher.commands, ...launcher.tools];
 /**
- * Modules that few starts load, by `import()`. Each has its own copy of what it imports, so neither side
- * may ask `instanceof` of the other's objects. Left in the command's bundle, they would make every start
- * read their code, and esbuild would turn all constants that they share with it into variables.
+ * Rarely used modules that are loaded with `import()`. In the command's bundle they would slow every
+ * startup, and esbuild would turn the constants that they share with it into variables. Each has a
+ * separate copy of its imports, so `instanceof` does not work across the boundary.
  */
 const lateParts = {
   "etcd-discovery": "etcd/dist/discovery/discover.js",
@@ -48,7 +50,7 @@ const lateParts = {
       .map((name) => [`extension-${name}`, `extensions/dist/${name}/start.js`]),
   ),
 };
-/** Bundles for others: what runs on threads of its own, and what only some commands of etcdctl need. */
+/** Bundles that the commands load: worker threads, offline tools and the lazily loaded modules. */
 const parts = {
   "reader-thread": "member/dist/reads/reader-thread.js",
   "etcdutl-functions": "etcdutl/dist/index.js",
@@ -56,8 +58,8 @@ const parts = {
 };
 
 /**
- * Work on data directories is half of the code that etcdctl could need, and rarely done by it. Both
- * commands load the same bundle for it.
+ * Redirects imports to the bundles in `parts`. The offline tools are half of the code that etcdctl can
+ * reach and are rarely used, so etcdctl and etcdutl share one bundle for them.
  */
 const separateParts = {
   name: "separate-parts",
@@ -76,34 +78,28 @@ const separateParts = {
   },
 };
 
-/** The same rule as in bin/launch.cjs: a package that was built later makes bundles stale. */
+/** Records the commit of the last complete build. */
+const stamp = join(target, "commit");
+
+/** As in bin/launch.cjs, the bundles are stale if a package was compiled after them. */
 function isStale() {
-  const names = [...commands, ...Object.keys(parts), ...libraryNames];
-  const bundles = names.map((name) => join(target, `${name}.cjs`));
-  if (!bundles.every((path) => existsSync(path))) return true;
-  const oldestMs = Math.min(...bundles.map((path) => statSync(path).mtimeMs));
-  const makers = readdirSync(join(root, "scripts")).filter((name) => name.startsWith("bundle"));
-  if (makers.some((name) => statSync(join(root, "scripts", name)).mtimeMs > oldestMs)) return true;
-  return readdirSync(join(root, "packages")).some((name) => {
-    const built = join(root, "packages", name, "dist", ".tsbuildinfo");
-    return existsSync(built) && statSync(built).mtimeMs > oldestMs;
-  });
+  const names = [...commands, ...Object.keys(parts), ...libraryNames, "client"];
+  const outputs = [stamp, ...names.map((name) => join(target, `${name}.cjs`))];
+  if (!outputs.every((path) => existsSync(path))) return true;
+  if (readFileSync(stamp, "utf8") !== `${commit}\n`) return true;
+  const oldestMs = Math.min(...outputs.map((path) => statSync(path).mtimeMs));
+  const inputs = [
+    ...readdirSync(join(root, "scripts")).map((name) => join("scripts", name)),
+    ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/dist/.tsbuildinfo`),
+  ];
+  return inputs.some(
+    (path) => statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs > oldestMs,
+  );
 }
 
-/** Packages of the registry. They stay where they are: some have native code, most load late. */
-function outsidePackages() {
-  const names = new Set();
-  for (const name of readdirSync(join(root, "packages"))) {
-    const path = join(root, "packages", name, "package.json");
-    const { dependencies = {} } = JSON.parse(readFileSync(path, "utf8"));
-    for (const one of Object.keys(dependencies)) if (!one.startsWith("@kvorum/")) names.add(one);
-  }
-  return [...names];
-}
-
-if (isStale()) {
+async function bundleCommands() {
   const { outputFiles } = await build({
-    absWorkingDir: root,
+    ...commonOptions([separateParts]),
     entryPoints: [
       ...commands.map((name) => ({
         in: join(root, "packages", name, "dist", "main.js"),
@@ -111,40 +107,48 @@ if (isStale()) {
       })),
       ...Object.entries(parts).map(([out, path]) => ({ in: join(root, "packages", path), out })),
     ],
-    outdir: target,
-    outExtension: { ".js": ".code.cjs" },
-    bundle: true,
-    platform: "node",
-    format: "cjs",
-    target: "node20",
-    external: outsidePackages().filter((name) => !bundledPackages.includes(name)),
-    define: { "import.meta.url": "bundleUrl" },
-    // Code that comes from a cache can require, but not import.
-    supported: { "dynamic-import": false },
-    plugins: [separateParts, quickAddons, lateBuiltins],
+    // This also drops the comments, which keeps the bundle ASCII (see bundle-start.cjs).
+    minifyWhitespace: true,
+    // Node.js prints the whole source line of an uncaught exception.
+    lineLimit: 160,
     sourcemap: "external",
     sourcesContent: false,
-    write: false,
-    logLevel: "warning",
   });
-  mkdirSync(target, { recursive: true });
-  await bundleLibraries(target, outsidePackages());
-  const starter = ["bundle-cache.cjs", "bundle-start.cjs"]
-    .map((name) => readFileSync(join(root, "scripts", name), "utf8"))
-    .join("\n");
+  const entry = `${readScript("bundle-cache.cjs")}\n${readScript("bundle-start.cjs")}`;
   const outputs = new Map(outputFiles.map(({ path, text }) => [path, text]));
-  const write = async (path) => {
-    const { text, places } = await shrink({
-      code: outputs.get(path),
+  for (const [path, code] of outputs) {
+    if (!path.endsWith(".cjs")) continue;
+    const text = header + code;
+    const id = createHash("sha256").update(text).digest("hex").slice(0, BUILD_PLACEHOLDER.length);
+    const table = sourceTable({
+      code,
       map: outputs.get(`${path}.map`),
-      head,
+      offset: header.length,
       nameOf: (source) => resolve(target, source).slice(root.length),
     });
-    const build = createHash("sha256").update(text).digest("hex").slice(0, unknownBuild.length);
-    writeFileSync(path, `${text.replace(unknownBuild, build)}})\n`);
-    writeFileSync(path.replace(/cjs$/, "places"), places);
-    // Last of all, since it stands for the whole in the comparison of times.
-    writeFileSync(path.replace(/\.code\.cjs$/, ".cjs"), starter);
-  };
-  await Promise.all([...outputs.keys()].filter((path) => path.endsWith(".cjs")).map(write));
+    writeFileSync(path, `${text.replace(BUILD_PLACEHOLDER, id)}})\n`);
+    writeFileSync(path.replace(/cjs$/, "lines"), table);
+    // Written last, because the staleness checks use its modification time.
+    writeFileSync(path.replace(/\.code\.cjs$/, ".cjs"), entry);
+  }
+}
+
+/** Keeps the output of older builds, such as a bundle that was renamed, out of the releases. */
+function removeOutputsBefore(timeMs) {
+  for (const name of readdirSync(target)) {
+    const stats = statSync(join(target, name), { throwIfNoEntry: false });
+    if (stats?.isFile() && stats.mtimeMs < timeMs && /\.(cjs|mjs|lines|places)$/.test(name)) {
+      rmSync(join(target, name));
+    }
+  }
+}
+
+if (isStale()) {
+  mkdirSync(target, { recursive: true });
+  writeFileSync(stamp, "incomplete\n");
+  const startMs = statSync(stamp).mtimeMs;
+  writeLibraryDeclarations();
+  await Promise.all([bundleCommands(), bundleLibraries(), bundleClient()]);
+  removeOutputsBefore(startMs);
+  writeFileSync(stamp, `${commit}\n`);
 }

@@ -1,5 +1,8 @@
-// The declarations of the published libraries: those files of the compiled packages that an entry
-// point needs, with imports of sibling packages turned into relative ones.
+// Writes the type declarations of the published libraries: the compiled declaration files that an entry
+// point needs, without `@internal` declarations, and with relative imports instead of `@kvorum/*`.
+//
+// The compiler's `stripInternal` option is not used, because the workspace packages call each other's
+// internal members. The edits below rely on the regular layout of the compiler's output.
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -7,7 +10,54 @@ import { fileURLToPath } from "node:url";
 
 const packages = fileURLToPath(new URL("../packages", import.meta.url));
 
-/** The declaration file behind an import; null for a module from outside the project. */
+const DOC_COMMENT = /\/\*\*[\s\S]*?\*\//g;
+/**
+ * A doc comment that contains `@internal` and the declaration after it: its first line, all lines that
+ * are indented further, and the lines at its own indentation that close a bracket.
+ */
+const INTERNAL =
+  /^( *)\/\*\*(?:(?!\*\/)[\s\S])*@internal\b[\s\S]*?\*\/\n\1(.*\n(?:\1[ })\]>].*\n)*)/gm;
+const NAMED_IMPORT = /^(import (?:type )?)\{ (.*) \}( from ".*";\n)/gm;
+const NAMED_EXPORT = /^(export (?:type )?)\{ (.*) \}( from ".*";\n)/gm;
+/** Captures the text before a module specifier, the list of names if there is one, and the specifier. */
+const SPECIFIER = /(\{ (.*) \} from |\bfrom |\bimport\(|^import )"([^"]+)"/gm;
+/** Stands for every export of a file. */
+const ALL = "*";
+
+function withoutInternals(text) {
+  // Without any constructor, the class would appear to have a public one with no parameters.
+  const stripped = text.replace(INTERNAL, (_, indent, declaration) =>
+    declaration.startsWith("constructor(") ? `${indent}protected constructor();\n` : "",
+  );
+  // `#private` makes a class nominal: an Etcd from `kvorum` would not be an Etcd from `kvorum-client`.
+  return stripped.replace(/^ *#private;\n/gm, "");
+}
+
+/** Drops the imports that only internal declarations used, so that their files are not published. */
+function withoutUnusedImports(text) {
+  const used = new Set(
+    text
+      .replace(NAMED_IMPORT, "")
+      .replace(DOC_COMMENT, "")
+      .match(/[\w$]+/g),
+  );
+  return text.replace(NAMED_IMPORT, (_, start, list, end) =>
+    filterNames({ start, list, end }, (name) => used.has(name)),
+  );
+}
+
+/** Returns an import or export statement with only the names that pass, or "" if none does. */
+function filterNames({ start, list, end }, keep) {
+  const names = list.split(", ").filter((item) => keep(localName(item)));
+  if (names.length === 0) return "";
+  return `${start}{ ${names.join(", ")} }${end}`;
+}
+
+/** For a list item such as `type A as B`: A and B. The last item may end with a comma. */
+const originalName = (item) => /^(?:type )?([\w$]+)/.exec(item)[1];
+const localName = (item) => /([\w$]+),?$/.exec(item)[1];
+
+/** Returns the declaration file of an import, or null for a module outside the project. */
 function resolveImport(specifier, importer) {
   if (specifier.startsWith(".")) {
     return join(dirname(importer), specifier.replace(/\.[jt]s$/, ".d.ts"));
@@ -21,24 +71,58 @@ function resolveImport(specifier, importer) {
 /** packages/client/dist/watch.d.ts becomes client/watch.d.ts. */
 const published = (file) => relative(packages, file).replace("/dist/", "/");
 
-/** Writes what the entry points need, and nothing else, to the folder `target`. */
+/**
+ * Returns the published text of a declaration file.
+ * @param wanted - the names that other files import from it. Its other re-exports are dropped, so that
+ *   importing one type from a package's index does not publish the whole package.
+ */
+function publishedText(file, wanted) {
+  const compiled = readFileSync(file, "utf8").replace(/^\/\/# sourceMappingURL=.*$/m, "");
+  const isWanted = (name) => wanted.has(ALL) || wanted.has(name);
+  const text = withoutUnusedImports(withoutInternals(compiled))
+    .replace(NAMED_EXPORT, (_, start, list, end) => filterNames({ start, list, end }, isWanted))
+    .replace(/^export \* as (\w+) from .*\n/gm, (all, name) => (isWanted(name) ? all : ""));
+  // A file without imports and exports would declare globals.
+  return /^(import|export) /m.test(text) ? text : `${text}export {};\n`;
+}
+
+/**
+ * Replaces the directory `target` with the declarations that the entry points need.
+ * @param entries - modules below packages/, without an extension. The first one also gets a `.d.mts`
+ *   file for its ES module format.
+ */
 export function writeDeclarations(entries, target) {
+  const wanted = new Map();
+  const pending = new Set();
+  const want = (file, names) => {
+    const known = wanted.get(file);
+    if (known !== undefined && names.every((name) => known.has(name))) return;
+    wanted.set(file, new Set([...(known ?? []), ...names]));
+    pending.add(file);
+  };
+  for (const entry of entries) want(join(packages, `${entry}.d.ts`), [ALL]);
+
+  const texts = new Map();
+  // Iterating over a Set also visits the elements that are added during the loop.
+  for (const file of pending) {
+    pending.delete(file);
+    const text = publishedText(file, wanted.get(file));
+    const withRelativeImports = text.replace(SPECIFIER, (all, before, list, specifier) => {
+      const imported = resolveImport(specifier, file);
+      if (imported === null) return all;
+      want(imported, list?.split(", ").map(originalName) ?? [ALL]);
+      const path = relative(dirname(published(file)), published(imported));
+      const dotted = path.startsWith(".") ? path : `./${path}`;
+      return `${before}"${dotted.replace(/\.d\.ts$/, ".js")}"`;
+    });
+    texts.set(published(file), withRelativeImports);
+  }
+  const esm = 'export * from "./index.js";\nexport * as default from "./index.js";\n';
+  texts.set(published(join(packages, `${entries[0]}.d.mts`)), esm);
+
   rmSync(target, { recursive: true, force: true });
-  const files = new Set(entries);
-  // A set also visits what is added on the way.
-  for (const file of files) {
-    const text = readFileSync(file, "utf8")
-      .replace(/^\/\/# sourceMappingURL=.*$/m, "")
-      .replace(/(\bfrom |\bimport\(|^import )"([^"]+)"/gm, (all, before, specifier) => {
-        const imported = resolveImport(specifier, file);
-        if (imported === null) return all;
-        files.add(imported);
-        const path = relative(dirname(published(file)), published(imported));
-        const dotted = path.startsWith(".") ? path : `./${path}`;
-        return `${before}"${dotted.replace(/\.d\.ts$/, ".js")}"`;
-      });
-    const path = join(target, published(file));
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, text);
+  for (const [name, text] of texts) {
+    mkdirSync(dirname(join(target, name)), { recursive: true });
+    writeFileSync(join(target, name), text);
   }
 }

@@ -1,15 +1,15 @@
-// Loads the bundle of a library for tests and servers, which a program waits for at each of its starts.
-// `npm run build` copies this, behind bundle-cache.cjs, to <library>.cjs.
+// Loads the bundle of `kvorum/server` or `kvorum/testing`. `npm run build` writes bundle-cache.cjs and
+// this file to <library>.cjs.
 //
-// The code is compiled as it is needed. Soon after the first load, or at the end of a shorter process,
-// what was needed until then is kept for the next ones.
+// Functions are compiled lazily. Shortly after the first load, or at exit if that is earlier, those that
+// were compiled so far are saved in the code cache.
 
-const KEPT_AFTER_MS = 1_000;
+const SAVE_AFTER_MS = 1_000;
 
-/** Undefined where the code has to be loaded as any other module. */
-// biome-ignore lint/correctness/noUnusedVariables: for the text that follows this one
+/** Returns undefined if the bundle must be loaded with a plain require(). */
+// biome-ignore lint/correctness/noUnusedVariables: used by the code that the build appends
 function loadCompiled() {
-  // Jest gives its tests objects of their own, such as Uint8Array, which the library must use too.
+  // Jest runs tests in a separate context, whose globals (such as Uint8Array) the library must share.
   if (vm.runInThisContext("globalThis") !== globalThis) return undefined;
   let compiledCode;
   try {
@@ -17,26 +17,26 @@ function loadCompiled() {
     const head = "(function (exports, require, module, __filename, __dirname) {";
     compiledCode = new CompiledCode(`${head}${code}\n})`);
   } catch {
-    // A bundler has made this part of something else.
+    // The application was bundled, so the file is not next to this code.
     return undefined;
   }
   let script = compiledCode.restore();
   if (script === undefined) {
     script = compiledCode.compile();
-    if (compiledCode.prepare()) keepLater(compiledCode, script);
+    if (compiledCode.prepare()) saveLater(compiledCode, script);
   }
   const loaded = { exports: {} };
   script.runInThisContext()(loaded.exports, require, loaded, codePath, folder);
   return loaded.exports;
 }
 
-function keepLater(compiledCode, script) {
-  const keep = () => {
+function saveLater(compiledCode, script) {
+  const save = () => {
     clearTimeout(timer);
-    process.off("exit", keep);
-    compiledCode.keep(script);
+    process.off("exit", save);
+    compiledCode.save(script);
   };
-  const timer = setTimeout(keep, KEPT_AFTER_MS);
+  const timer = setTimeout(save, SAVE_AFTER_MS);
   timer.unref();
-  process.once("exit", keep);
+  process.once("exit", save);
 }

@@ -1,9 +1,11 @@
-/** Tells this tool from another of the same name on the PATH. */
+/** Distinguishes this tool from another one with the same name on the PATH. */
 
-import { KVORUM_VERSION } from "@kvorum/base";
+import { KVORUM_COMMIT, KVORUM_VERSION } from "@kvorum/base";
 import type { Terminal } from "./terminal.ts";
 
-/** To people only: programs read the lines that etcd's own tools print, and nothing else. */
+/** Writes only to an interactive terminal, because scripts expect exactly the output of etcd's tools. */
 export function writeProductNote(terminal: Terminal): void {
-  if (terminal.isInteractive === true) terminal.writeError(`This is Kvorum ${KVORUM_VERSION}.\n`);
+  if (terminal.isInteractive !== true) return;
+  const commit = KVORUM_COMMIT === null ? "" : ` (commit ${KVORUM_COMMIT})`;
+  terminal.writeError(`This is Kvorum ${KVORUM_VERSION}${commit}.\n`);
 }

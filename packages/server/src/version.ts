@@ -1,9 +1,12 @@
 /** What this program calls itself, towards people and towards etcd's clients and peers. */
 
-import { KVORUM_VERSION } from "@kvorum/base";
+import { KVORUM_COMMIT, KVORUM_VERSION } from "@kvorum/base";
 
 /** The etcd release whose behaviour this is. */
 export const ETCD_VERSION = "3.7.1";
+
+/** The commit of this build, as --version and the startup log report it. */
+export const GIT_SHA: string = KVORUM_COMMIT ?? "Not provided";
 
 /** The machine as Go names it, such as `amd64`. */
 export function goArchitecture(nodeArchitecture: string, endianness: "BE" | "LE"): string {
@@ -42,7 +45,7 @@ export function versionText(platform: Platform): string {
     platform.operatingSystem === "win32" ? "windows" : platform.operatingSystem;
   return [
     `etcd Version: ${ETCD_VERSION}`,
-    `Git SHA: Not provided (Kvorum ${KVORUM_VERSION})`,
+    `Git SHA: ${GIT_SHA} (Kvorum ${KVORUM_VERSION})`,
     `Go Version: none (Node.js ${platform.nodeVersion})`,
     `Go OS/Arch: ${operatingSystem}/${platform.goArchitecture}`,
     "",

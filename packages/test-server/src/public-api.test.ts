@@ -26,10 +26,9 @@ function publicFiles(): string[] {
 /** Without what is no promise: comments, imports, private and internal parts. */
 function promises(file: string): string {
   return readFileSync(join(types, file), "utf8")
-    .replace(/^ {4}\/\*\* @internal \*\/\n {4}\S.*(?:;\n|\n(?: {8}.*\n)* {4}\}.*;\n)/gm, "")
     .replace(/^ *\/\*\*[\s\S]*?\*\/\n/gm, "")
     .replace(/^import .*\n/gm, "")
-    .replace(/^ *#private;\n/gm, "")
+    .replace(/^ *protected constructor\(\);\n/gm, "")
     .trim();
 }
 

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { formatDuration, withoutUrlPasswords } from "@kvorum/base";
 import { SERVER_VERSION } from "@kvorum/member";
 import type { Logger } from "@kvorum/telemetry";
-import { goArchitecture } from "../version.ts";
+import { GIT_SHA, goArchitecture } from "../version.ts";
 import type { ServerConfig } from "./server-config.ts";
 import type { ServerUrl } from "./server-url.ts";
 import { parseCompactionRetention } from "./start-checks.ts";
@@ -32,7 +32,7 @@ type Fields = { readonly [name: string]: string | number | boolean | readonly st
 function processFields(): Fields {
   return {
     "etcd-version": SERVER_VERSION,
-    "git-sha": "Not provided",
+    "git-sha": GIT_SHA,
     "go-version": process.version,
     "node-version": process.version,
     "go-os": process.platform,

@@ -26,7 +26,7 @@ class Installation {
   readonly #directory = TemporaryDirectory.create({ name: "bundle" });
 
   constructor() {
-    for (const end of ["cjs", "code.cjs", "code.places"]) {
+    for (const end of ["cjs", "code.cjs", "code.lines"]) {
       const name = `${COMMAND}.${end}`;
       copyFileSync(join(repositoryRoot, "dist", name), join(this.path, name));
     }
@@ -150,7 +150,7 @@ test("a library keeps what its first program needed, for those that come after i
 }, () => {
   using directory = TemporaryDirectory.create({ name: "library" });
   const { path } = directory;
-  for (const name of ["testing.cjs", "testing.code.cjs", "client.cjs", "client.code.cjs"]) {
+  for (const name of ["testing.cjs", "testing.code.cjs", "client.cjs"]) {
     copyFileSync(join(repositoryRoot, "dist", name), join(path, name));
   }
   symlinkSync(join(repositoryRoot, "node_modules"), join(path, "node_modules"));

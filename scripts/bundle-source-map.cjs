@@ -1,25 +1,25 @@
-// The head of each bundle: gives stack traces, and with them the callers in log lines, the places
-// of the sources, for this bundle and those beside it. A table is read when a trace first needs it.
+// The header of each command bundle. Maps stack traces, and with them the `caller` field of log lines,
+// to source locations, for all bundles in the same directory. Each table is read on first use.
 //
-// <name>.code.places has the names of the sources as a line of JSON, the first of them empty. Rows
-// follow: a position in the bundle (32 bits, ascending), then the number of the source that the code
-// from there on came from and its line (16 bits each; 0, 0 for none). Positions, because V8 would search
-// the whole text for the first line number that it is asked.
+// <name>.code.lines starts with one line of JSON: an array of source names, the first of which is empty.
+// Binary rows follow: a character offset in the bundle (32 bits, ascending), then the source index and
+// line (16 bits each; 0, 0 for none) of the code that starts at that offset. The table uses offsets
+// because V8 scans the whole script the first time that a line number is requested.
 {
   const ROW_BYTES = 8;
   const tables = new Map();
   const readTable = (file) => {
     if (!file?.startsWith(__dirname) || !file.endsWith(".code.cjs")) return null;
     try {
-      const bytes = require("node:fs").readFileSync(file.replace(/cjs$/, "places"));
+      const bytes = require("node:fs").readFileSync(file.replace(/cjs$/, "lines"));
       const end = bytes.indexOf("\n");
       return { sources: JSON.parse(bytes.toString("utf8", 0, end)), rows: bytes.subarray(end + 1) };
     } catch {
-      // The trace names places of the bundle then.
+      // Without the table, the trace shows positions in the bundle.
       return null;
     }
   };
-  const placeOf = (frame) => {
+  const locationOf = (frame) => {
     const file = frame.getFileName();
     if (!tables.has(file)) tables.set(file, readTable(file));
     if (tables.get(file) === null) return null;
@@ -44,11 +44,11 @@
     try {
       text = String(error);
     } catch {
-      text = "an error without a text";
+      text = "<error that cannot be converted to a string>";
     }
     for (const frame of frames) {
-      const place = placeOf(frame);
-      text += `\n    at ${place === null ? frame : `${callOf(frame)} (${place})`}`;
+      const location = locationOf(frame);
+      text += `\n    at ${location === null ? frame : `${callOf(frame)} (${location})`}`;
     }
     return text;
   };

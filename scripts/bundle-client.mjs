@@ -1,0 +1,62 @@
+// Writes the client library as dist/client.mjs and dist/client.cjs. The packages `kvorum` and
+// `kvorum-client` both publish these two files. They are self-contained and import only Node's built-in
+// modules, so that applications can bundle them and run them on other runtimes.
+
+import { createHash } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { build } from "esbuild";
+import { commit, root, target } from "./bundle-options.mjs";
+
+/** The library's entry point below packages/, without an extension. */
+export const CLIENT_MODULE = "library/dist/index";
+
+const options = {
+  absWorkingDir: root,
+  bundle: true,
+  platform: "node",
+  target: "node20",
+  define: { BUILD_COMMIT: JSON.stringify(commit) },
+  // Keeps kvorum-client, which contains both formats, under 1 MB. Names stay readable in stack traces.
+  minifyWhitespace: true,
+  lineLimit: 160,
+  write: false,
+  logLevel: "warning",
+};
+
+/**
+ * One process can load up to four copies of the library: two formats of two packages. All copies of the
+ * same build export the classes of the copy that was loaded first, so `instanceof` works across them and
+ * a client of the test server can be passed to the recipes of either package.
+ */
+function entryModule({ path, names, id }) {
+  return `
+    import * as library from ${JSON.stringify(path)};
+    const shared = (globalThis[Symbol.for("kvorum.client.${id}")] ??= library);
+    export const { ${names.join(", ")} } = shared;`;
+}
+
+/** esbuild renames a class that refers to itself (`Etcd` to `_Etcd`), which would show in logs. */
+function restoreClassNames(code) {
+  const renamed = Array.from(code.matchAll(/\b(\w+)\s*=\s*class\s+_\1\b/g), ([, name]) => name);
+  const safe = renamed.filter((name) => !new RegExp(`[.\\]"'\`]_${name}\\b`).test(code));
+  return safe.reduce((all, name) => all.replace(new RegExp(`\\b_${name}\\b`, "g"), name), code);
+}
+
+export async function bundleClient() {
+  const path = join(root, "packages", `${CLIENT_MODULE}.js`);
+  const plain = await build({ ...options, entryPoints: [path], format: "esm", metafile: true });
+  const [{ exports: names }] = Object.values(plain.metafile.outputs);
+  const id = createHash("sha256").update(plain.outputFiles[0].contents).digest("hex").slice(0, 16);
+  const entry = entryModule({ path, names, id });
+  const formats = [
+    { format: "cjs", file: "client.cjs", contents: entry },
+    // Node.js provides a default export when it imports CommonJS, and applications rely on it.
+    { format: "esm", file: "client.mjs", contents: `${entry}\nexport default shared;` },
+  ];
+  for (const { format, file, contents } of formats) {
+    const stdin = { contents, resolveDir: root };
+    const { outputFiles } = await build({ ...options, stdin, format });
+    writeFileSync(join(target, file), restoreClassNames(outputFiles[0].text));
+  }
+}
