@@ -93,6 +93,11 @@ const pureFolders = ["http2/src/core", "http2/src/grpc"];
 /** The other way round: the real clock and timers, which a pure file cannot import either. */
 const systemFolder = "base/src/system";
 
+/** The only file that may use undocumented parts of Node.js. It imports only types from Node.js. */
+const internalsFile = "base/src/node-internals.ts";
+const nodeInternal =
+  /\._[a-z]\w*|\b_(?:handle|parent|listen2)\b|getOwnPropertySymbols|httpAllowHalfOpen|\.destroySoon =|process\.binding|\b(?:latin1|hex|utf8|ascii)(?:Slice|Write)\(/;
+
 const bannedInPure = [
   [/\bDate\b(?!\w)/, "Date"],
   [/\bperformance\./, "performance"],
@@ -167,6 +172,7 @@ for (const name of readdirSync(join(root, "packages"))) {
     const pure =
       !test &&
       !file.includes(join("packages", systemFolder)) &&
+      !file.endsWith(internalsFile) &&
       (layer.pure || pureFolders.some((prefix) => file.includes(join("packages", prefix))));
     imports.set(file, []);
     for (const target of importsOf(text)) {
@@ -179,7 +185,7 @@ for (const name of readdirSync(join(root, "packages"))) {
         if (pure) report(file, `a pure file imports ${target}`);
         continue;
       }
-      if (pure && /^@kvorum\/base\/(?:system|microtask)$/.test(target)) {
+      if (pure && /^@kvorum\/base\/(?:system|microtask|node-internals)$/.test(target)) {
         report(file, `a pure file imports ${target}`);
       }
       if (builtinModules.includes(target)) report(file, `write node:${target}`);
@@ -203,6 +209,10 @@ for (const name of readdirSync(join(root, "packages"))) {
       for (const [pattern, what] of bannedInPure) {
         if (pattern.test(text)) report(file, `a pure file uses ${what}`);
       }
+    }
+    if (!test && !testOnly.has(name) && !file.endsWith(internalsFile)) {
+      const [use] = nodeInternal.exec(text.replaceAll("._tcp", "")) ?? [];
+      if (use !== undefined) report(file, `Node.js internals (${use}) belong in ${internalsFile}`);
     }
     if (timedByPorts.has(name) && !test && !file.endsWith(join("packages", timerPort))) {
       if (/(?<![.\w])set(?:Timeout|Interval)\(|"node:timers/.test(text)) {

@@ -6,33 +6,25 @@
  * `Buffer` is used here as a fast global and appears in no signature.
  */
 
+import { latin1Slice, latin1Write } from "./node-internals.ts";
+
 export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
 const textDecoder = new TextDecoder("utf-8");
 const textEncoder = new TextEncoder();
-
-/** Node's unchecked methods, the slicers about twice as fast as toString() on short keys; not in its types. */
-interface Slicers {
-  latin1Slice(start: number, end: number): string;
-  hexSlice(start: number, end: number): string;
-  latin1Write(text: string, offset: number, length: number): number;
-}
-
-// They take any Uint8Array as `this`: wrapping it into a Buffer first would double the cost.
-const { latin1Slice, hexSlice, latin1Write } = Buffer.prototype as unknown as Slicers;
 
 /** Up to this length a loop is faster than the call into native code; a megabyte takes it 5 ms. */
 const SHORT_TEXT_CHARS = 64;
 
 /** The bytes of `start..end` (end exclusive) as a latin1 string, one byte a char. */
 export function bytesToLatin1(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
-  return latin1Slice.call(bytes as never, start, end);
+  return latin1Slice.call(bytes, start, end);
 }
 
 /** The inverse of bytesToLatin1; every char must be below 0x100. The result is not pooled. */
 export function latin1ToBytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
-  if (text.length > SHORT_TEXT_CHARS) latin1Write.call(bytes as never, text, 0, text.length);
+  if (text.length > SHORT_TEXT_CHARS) latin1Write.call(bytes, text, 0, text.length);
   else for (let i = 0; i < text.length; i++) bytes[i] = text.charCodeAt(i);
   return bytes;
 }
@@ -48,7 +40,7 @@ export function utf8ToBytes(text: string): Uint8Array {
 
 /** Lower-case hexadecimal, two digits a byte. */
 export function bytesToHex(bytes: Uint8Array): string {
-  return hexSlice.call(bytes as never, 0, bytes.length);
+  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex");
 }
 
 /** Up to this length a loop is faster than the call into native code: twice as fast at 17 bytes. */

@@ -11,6 +11,7 @@
 
 import { X509Certificate } from "node:crypto";
 import { type ConnectionOptions, connect, type PeerCertificate, type TLSSocket } from "node:tls";
+import { overrideVerifyError } from "../node-internals.ts";
 
 /** OpenSSL's error for a certificate that it takes for self-signed. */
 export const TAKEN_FOR_SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";
@@ -67,11 +68,7 @@ export function connectTls(options: ConnectionOptions): TLSSocket {
   const socket = connect(options);
   const { ca } = options;
   if (ca === undefined) return socket;
-  const { _handle: handle } = socket as unknown as { readonly _handle?: VerifyingHandle | null };
-  const verifyError = handle?.verifyError;
-  if (handle == null || verifyError === undefined) return socket;
-  handle.verifyError = () => {
-    const error = verifyError.call(handle);
+  overrideVerifyError(socket, (error) => {
     if (error?.code !== TAKEN_FOR_SELF_SIGNED) return error;
     // Not getPeerX509Certificate: Node 20 finds no certificate for its next check after that.
     const { raw } = socket.getPeerCertificate() as Partial<PeerCertificate>;
@@ -79,7 +76,7 @@ export function connectTls(options: ConnectionOptions): TLSSocket {
     const certificate = new X509Certificate(raw);
     const trusted = [ca].flat().flatMap((one) => pemCertificates(one));
     return isSignedByNamesake(certificate, trusted, "server", Date.now()) ? null : error;
-  };
+  });
   return socket;
 }
 
@@ -89,10 +86,6 @@ export function pemCertificates(file: string | Uint8Array): string[] {
   return [...text.matchAll(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g)].map(
     ([pem]) => pem,
   );
-}
-
-interface VerifyingHandle {
-  verifyError?: () => (Error & { readonly code?: string }) | null | undefined;
 }
 
 function isValid({ validFrom, validTo }: X509Certificate, nowMs: number): boolean {

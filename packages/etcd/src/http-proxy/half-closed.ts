@@ -6,13 +6,13 @@
 
 import type { Server } from "node:http";
 import type { Socket } from "node:net";
+import { allowHttpHalfOpen } from "@kvorum/base/node-internals";
 
 const waitingRequest =
   /\/v2\/.*[?&]wait=|\/v3\/(watch|lock\/lock|lease\/keepalive|election\/(campaign|observe))\b/;
 
 export function answerHalfClosed(server: Server): void {
-  // A property of Node's that its types leave out.
-  Object.assign(server, { httpAllowHalfOpen: true });
+  allowHttpHalfOpen(server);
   server.on("connection", (socket: Socket) => {
     socket.allowHalfOpen = true;
   });

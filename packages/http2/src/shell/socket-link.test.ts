@@ -1,5 +1,6 @@
 import assert from "node:assert/strict";
-import { Socket } from "node:net";
+import { once } from "node:events";
+import { type AddressInfo, connect, createServer, Socket } from "node:net";
 import { type TestContext, test } from "node:test";
 import { concatBytes } from "@kvorum/base";
 import { GrpcRoutes } from "../grpc/routes.ts";
@@ -81,4 +82,24 @@ test("large answers to many quick clients take turns, and a small one waits for 
     assert.ok(sum() > before && sum() - before < 4 * MIB, `${sum() - before} bytes in one turn`);
     assert.ok(Math.max(...taken()) - Math.min(...taken()) < 3 * MIB, "one is far ahead");
   }
+});
+
+test("reads and writes on a TCP connection bypass the socket's stream", async (context) => {
+  const listener = createServer().listen(0, "127.0.0.1");
+  await once(listener, "listening");
+  const client = connect((listener.address() as AddressInfo).port, "127.0.0.1");
+  const [socket] = (await once(listener, "connection")) as [Socket];
+  context.after(() => {
+    client.destroy();
+    socket.destroy();
+    listener.close();
+  });
+  const write = context.mock.method(socket, "write");
+  const push = context.mock.method(socket, "push");
+  largeAnswerServer().accept(socket, null);
+  const request = frame(DATA, END_STREAM, 1, message(new Uint8Array(0)));
+  client.write(concatBytes([PREFACE, settings(), headers(1, grpcFields("/t.S/Small")), request]));
+  client.resume();
+  while (client.bytesRead < 150) await once(client, "data");
+  assert.deepEqual([write.mock.callCount(), push.mock.callCount()], [0, 0]);
 });

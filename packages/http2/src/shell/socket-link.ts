@@ -1,15 +1,15 @@
 /**
- * Ties one connection core to one socket: reads into a buffer that all connections share, writes
- * its output, one write at a time, and closes the socket in an orderly way.
+ * Connects one HTTP/2 connection to one socket: reads into a buffer that all connections share, performs
+ * one write at a time, and closes the socket gracefully.
  *
- * Node's streams are bypassed on both sides where the socket is a `net.Socket`, as they cost more
- * than the frames: reading uses the buffer hook that `onread` uses for client sockets, writing calls
- * the socket's own `_write`, serialised here. Any other duplex stream is used by its public methods.
+ * For a `net.Socket`, reads and writes bypass Node's streams, which cost more than processing the frames.
+ * Any other duplex stream is used through its public methods.
  */
 
 import { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { Clock, Scheduler, TimerHandle, Timers } from "@kvorum/base";
+import { readIntoBuffer, writeUnqueued } from "@kvorum/base/node-internals";
 import type { ConnectionHost, Http2Connection } from "../core/connection.ts";
 import type { LimitName } from "../core/observer.ts";
 import type { BufferPool } from "../core/output-buffer.ts";
@@ -96,44 +96,15 @@ export class SocketLink implements ConnectionHost {
     for (let chunk = socket.read(); chunk !== null; chunk = socket.read()) {
       this.#received(chunk as Uint8Array);
     }
-    if (!this.#useSharedBuffer()) {
+    const { readBuffer } = this.#owner;
+    const onRead = (length: number): void => this.#received(readBuffer.subarray(0, length));
+    if (!(socket instanceof Socket && readIntoBuffer(socket, readBuffer, onRead))) {
       socket.on("data", (chunk: Uint8Array) => this.#received(chunk));
     }
     if (socket.closed) this.#closed();
     else if (socket.destroyed || socket.readableEnded) this.#lost("closed by the peer");
     else if (connection.wantsRead || connection.isEnded) socket.resume();
     this.flush();
-  }
-
-  /** What `onread` does for client sockets, for one that was accepted. False: not possible here. */
-  #useSharedBuffer(): boolean {
-    if (!this.#isRawSocket) return false;
-    const fields = this.socket as unknown as Record<symbol, unknown> & {
-      _handle: { useUserBuffer?: (buffer: Uint8Array) => void } | null;
-    };
-    const symbols = Object.getOwnPropertySymbols(fields);
-    const buffer = symbols.find((symbol) => symbol.description === "kBuffer");
-    const callback = symbols.find((symbol) => symbol.description === "kBufferCb");
-    const generator = symbols.find((symbol) => symbol.description === "kBufferGen");
-    const handle = fields._handle;
-    if (
-      buffer === undefined ||
-      callback === undefined ||
-      generator === undefined ||
-      handle === null ||
-      typeof handle.useUserBuffer !== "function"
-    ) {
-      return false;
-    }
-    const shared = this.#owner.readBuffer;
-    fields[buffer] = shared;
-    fields[generator] = null;
-    fields[callback] = (length: number): boolean => {
-      this.#received(shared.subarray(0, length));
-      return true;
-    };
-    handle.useUserBuffer(shared);
-    return true;
   }
 
   #received(chunk: Uint8Array): void {
@@ -224,8 +195,7 @@ export class SocketLink implements ConnectionHost {
       this.#flushedBytes += length;
       this.#isWritingSync = true;
       const view = bytes.subarray(0, length);
-      if (this.#isRawSocket)
-        this.socket._write(view, "buffer" as BufferEncoding, this.#onWriteDone);
+      if (this.#isRawSocket) writeUnqueued(this.socket as Socket, view, this.#onWriteDone);
       else this.socket.write(view, this.#onWriteDone);
       this.#isWritingSync = false;
       if (this.#writing !== null) connection.onWriteDelayed(connection.nowMs);

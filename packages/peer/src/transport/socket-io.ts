@@ -6,6 +6,7 @@
 
 import { writeSync } from "node:fs";
 import type { OnReadOpts, Socket } from "node:net";
+import { descriptorOf } from "@kvorum/base/node-internals";
 
 const READ_BYTES = 64 * 1024;
 /** Shared by short chunks. Small, because one entry in raft's log keeps all of it alive. */
@@ -39,29 +40,22 @@ export function chunksTo(receive: (chunk: Uint8Array) => void): OnReadOpts {
   return { buffer, callback };
 }
 
-interface SocketInside {
-  readonly encrypted?: boolean;
-  /** Null from the moment at which the descriptor may be closed, and become another file's. */
-  readonly _handle?: { readonly fd?: number } | null;
-}
-
-/** Writes past a socket's stream, as long as nothing waits in that. */
+/** Writes directly to a socket's file descriptor while nothing is queued in its stream. */
 export class DirectWriter {
-  readonly #socket: Socket & SocketInside;
-  /** -1 where everything has to go through the stream: with TLS, and on systems without descriptors. */
-  readonly #descriptor: number;
+  readonly #socket: Socket;
+  readonly #descriptor: () => number;
 
-  constructor(socket: Socket & SocketInside) {
+  constructor(socket: Socket) {
     this.#socket = socket;
-    this.#descriptor = socket.encrypted === true ? -1 : (socket._handle?.fd ?? -1);
+    this.#descriptor = descriptorOf(socket);
   }
 
-  /** Returns how many bytes the kernel took at once. The rest is for `socket.write`. */
+  /** Returns the number of bytes that the kernel accepted. Pass the remainder to `socket.write`. */
   write(bytes: Uint8Array, start: number, length: number): number {
-    const socket = this.#socket;
-    if (this.#descriptor < 0 || socket._handle === null || socket.writableLength > 0) return 0;
+    const descriptor = this.#descriptor();
+    if (descriptor < 0 || this.#socket.writableLength > 0) return 0;
     try {
-      return writeSync(this.#descriptor, bytes, start, length);
+      return writeSync(descriptor, bytes, start, length);
     } catch {
       // Full or broken: the stream meets the same, and waits or reports it.
       return 0;

@@ -12,10 +12,10 @@ import type { IncomingMessage } from "node:http";
 import { createRequire } from "node:module";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { takenBytes } from "@kvorum/base/node-internals";
 import type * as ws from "ws";
 import type { WebSocket, WebSocketServer } from "ws";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
-import { takenBytes } from "../http/node-exchange.ts";
 
 export interface WebSocketOptions {
   /** One incoming message, in bytes; above: closed with 1009. */

@@ -10,6 +10,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { allowHttpHalfOpen, takenBytes } from "@kvorum/base/node-internals";
 import type { HttpExchange } from "./exchange.ts";
 import type { HttpHandler } from "./frontends.ts";
 import {
@@ -21,7 +22,7 @@ import {
   MAX_QUEUED_OUTPUT_BYTES,
   MAX_REFUSED_BYTES,
 } from "./limits.ts";
-import { NodeExchange, takenBytes } from "./node-exchange.ts";
+import { NodeExchange } from "./node-exchange.ts";
 import { plainError } from "./plain-answer.ts";
 
 /** Takes a WebSocket handshake over, or gives false to have it answered as a plain request. */
@@ -64,8 +65,7 @@ export class HttpEndpoint {
     });
     this.server.maxHeadersCount = MAX_HEADER_FIELDS;
     this.server.timeout = 0;
-    // A property of Node's that its types leave out: an answer may follow the end of the client's side.
-    Object.assign(this.server, { httpAllowHalfOpen: true });
+    allowHttpHalfOpen(this.server);
     this.server.on("connection", (socket: Duplex) => this.#track(socket));
     this.server.on("request", (request, response) => {
       if (options.direct?.(request, response) === true) return;

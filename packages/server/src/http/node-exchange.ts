@@ -3,6 +3,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
+import { overrideHttpClose, takenBytes } from "@kvorum/base/node-internals";
 import type { BodyReader, HttpExchange } from "./exchange.ts";
 import { LINGER_MS } from "./limits.ts";
 
@@ -171,8 +172,7 @@ export class NodeExchange implements HttpExchange {
     if (request.complete || !announces) return;
     this.#response.setHeader("Connection", "close");
     const { socket } = request;
-    // Node calls this when an answer that closes the connection is out.
-    socket.destroySoon = () => {
+    overrideHttpClose(socket, () => {
       let droppedBytes = 0;
       request.on("data", (chunk: Buffer) => {
         droppedBytes += chunk.length;
@@ -182,23 +182,12 @@ export class NodeExchange implements HttpExchange {
       request.resume();
       socket.setTimeout(LINGER_MS, () => socket.destroy());
       socket.end();
-    };
+    });
   }
 }
 
 /** A body of up to this size is read to its end, so that the connection stays of use. */
 const MAX_DRAINED_BYTES = 256 * 1024;
-
-/**
- * What the system has taken of all that was written. Node's public counters take a write as a whole,
- * whose end a slow client may reach after minutes; its own timeouts look at the handle too.
- */
-export function takenBytes(socket: Socket): number {
-  const { _handle: handle } = socket as {
-    _handle?: { bytesWritten?: number; writeQueueSize?: number } | null;
-  };
-  return (handle?.bytesWritten ?? 0) - (handle?.writeQueueSize ?? 0);
-}
 
 /** Asks no class, for which `node:tls` would have to be loaded. */
 export function isSecured(socket: Socket): socket is TLSSocket {

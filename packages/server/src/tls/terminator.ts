@@ -11,6 +11,7 @@ import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
 import type { TimerHandle } from "@kvorum/base";
+import { rawSocketOf } from "@kvorum/base/node-internals";
 import { TAKEN_FOR_SELF_SIGNED } from "@kvorum/base/system";
 import {
   checkAddressByName,
@@ -343,14 +344,6 @@ class TooManyHandshakes extends Error {
   constructor() {
     super("too many unfinished handshakes");
   }
-}
-
-/**
- * The connection below. Node has no public way to tell it; without it a connection is refused, so
- * that a Node that has it no more cannot go unnoticed.
- */
-function rawSocketOf(socket: TLSSocket): Socket | null {
-  return (socket as TLSSocket & { readonly _parent?: Socket })._parent ?? null;
 }
 
 /** Serial numbers of the certificate and of those that vouch for it. */

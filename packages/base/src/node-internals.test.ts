@@ -1,0 +1,128 @@
+/** Each test fails if its hook has no effect on the running version of Node.js. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { writeSync } from "node:fs";
+import { createServer as createHttpServer } from "node:http";
+import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
+import { text } from "node:stream/consumers";
+import { type TestContext, test } from "node:test";
+import { setImmediate } from "node:timers/promises";
+import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from "node:tls";
+import {
+  allowHttpHalfOpen,
+  descriptorOf,
+  latin1Slice,
+  latin1Write,
+  overrideHttpClose,
+  overrideVerifyError,
+  rawSocketOf,
+  readIntoBuffer,
+  takenBytes,
+  writeUnqueued,
+} from "./node-internals.ts";
+
+async function connection(t: TestContext, server: Server = createServer()) {
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const client = connect((server.address() as AddressInfo).port, "127.0.0.1");
+  const [socket] = (await once(server, "connection")) as [Socket];
+  t.after(() => {
+    client.destroy();
+    socket.destroy();
+    server.close();
+  });
+  return { client, socket };
+}
+
+test("latin1Slice and latin1Write work on a plain Uint8Array", () => {
+  const bytes = new Uint8Array(6).subarray(1);
+  assert.equal(latin1Write.call(bytes, "a\xff\0b", 1, 4), 4);
+  assert.deepEqual([...bytes], [0, 97, 255, 0, 98]);
+  assert.equal(latin1Slice.call(bytes, 1, 4), "a\xff\0");
+});
+
+test("readIntoBuffer() delivers every read in the buffer and emits no data event", async (t) => {
+  const { client, socket } = await connection(t);
+  const buffer = Buffer.alloc(4);
+  const reads: string[] = [];
+  const onRead = (length: number): void => void reads.push(buffer.toString("latin1", 0, length));
+  assert.equal(readIntoBuffer(socket, buffer, onRead), true);
+  socket.on("data", (chunk) => reads.push(`data event: ${chunk}`));
+  client.end("0123456789");
+  await once(socket, "end");
+  assert.deepEqual(reads, ["0123", "4567", "89"]);
+});
+
+test("writeUnqueued() completes a short write synchronously", async (t) => {
+  const { client, socket } = await connection(t);
+  const results: unknown[] = [];
+  writeUnqueued(socket, new Uint8Array([104, 105]), (error) => results.push(error ?? null));
+  assert.deepEqual(results, [null]);
+  socket.end();
+  assert.equal(await text(client), "hi");
+});
+
+test("descriptorOf() reports a writable descriptor until the socket is destroyed", async (t) => {
+  const { client, socket } = await connection(t);
+  const descriptor = descriptorOf(socket);
+  assert.equal(writeSync(descriptor(), "hi"), 2);
+  socket.destroy();
+  assert.equal(descriptor(), -1);
+  assert.equal(await text(client), "hi");
+});
+
+test("takenBytes() shows the progress of a write that has not completed", async (t) => {
+  const { client, socket } = await connection(t);
+  const bytes = Buffer.alloc(64 << 20);
+  socket.write(bytes);
+  const before = takenBytes(socket);
+  assert.ok(before > 0 && before < bytes.length, `${before} bytes`);
+  client.resume();
+  while (socket.writableLength > 0) await setImmediate();
+  assert.equal(takenBytes(socket), bytes.length);
+});
+
+test("rawSocketOf() returns the connection below a TLS socket", async (t) => {
+  const { client, socket } = await connection(t);
+  const server = createTlsServer();
+  server.emit("connection", socket);
+  client.on("error", () => {});
+  client.write("this is not a TLS handshake");
+  const [, secure] = (await once(server, "tlsClientError")) as [Error, TLSSocket];
+  assert.equal(rawSocketOf(secure), socket);
+});
+
+test("allowHttpHalfOpen() lets a response follow the client's half-close", async (t) => {
+  const server = createHttpServer((request, response) => {
+    request.socket.once("end", () => void setImmediate().then(() => response.end("late")));
+  });
+  allowHttpHalfOpen(server);
+  const { client } = await connection(t, server);
+  client.end("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+  assert.match(await text(client), /late$/);
+});
+
+test("overrideHttpClose() replaces the close that follows the last response", async (t) => {
+  const server = createHttpServer(({ socket }, response) => {
+    overrideHttpClose(socket, () => socket.end(", then closed by the hook"));
+    response.setHeader("Connection", "close").end("response");
+  });
+  const { client } = await connection(t, server);
+  client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
+  assert.match(await text(client), /response, then closed by the hook$/);
+});
+
+test("overrideVerifyError() decides whether a TLS client accepts the server", async (t) => {
+  // A pre-shared key completes a handshake without a certificate.
+  const psk = Buffer.alloc(16, 1);
+  const suite = { ciphers: "PSK+HIGH", maxVersion: "TLSv1.2" } as const;
+  const { client } = await connection(t, createTlsServer({ ...suite, pskCallback: () => psk }));
+  const secure = connectTls({
+    ...suite,
+    socket: client,
+    pskCallback: () => ({ psk, identity: "client" }),
+    checkServerIdentity: () => undefined,
+  });
+  overrideVerifyError(secure, (error) => new Error(`revised from ${error}`));
+  await assert.rejects(once(secure, "secureConnect"), /revised from null/);
+});

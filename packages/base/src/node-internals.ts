@@ -1,0 +1,119 @@
+/**
+ * Every use of an undocumented part of Node.js. `npm run check` rejects such uses elsewhere, and each
+ * hook has a test in `node-internals.test.ts` that fails if Node.js stops supporting it. A hook needs
+ * either a measured gain per request or a behavior that no public API provides.
+ *
+ * The figures are CPU time on Node.js 20; those of sockets are per 100-byte request and response, which
+ * take about 14 us through the public stream API.
+ */
+
+import type { Server as HttpServer } from "node:http";
+import type { Socket } from "node:net";
+import type { TLSSocket } from "node:tls";
+
+interface StreamHandle {
+  readonly fd?: number;
+  readonly bytesWritten?: number;
+  readonly writeQueueSize?: number;
+  verifyError?(): VerifyError | undefined;
+  useUserBuffer?(buffer: Uint8Array): void;
+}
+
+/** Null once the socket is destroyed. */
+function handleOf(socket: Socket): StreamHandle | null {
+  return (socket as Socket & { readonly _handle?: StreamHandle | null })._handle ?? null;
+}
+
+// Optimizations --------------------------------------------------------------------------------
+
+/**
+ * Buffer's native latin1 conversions, which accept any Uint8Array as `this`. They take 75 ns per key;
+ * wrapping the array in a Buffer to use the public methods takes 200 to 300 ns.
+ */
+export const { latin1Slice, latin1Write } = Buffer.prototype as unknown as {
+  latin1Slice(this: Uint8Array, start: number, end: number): string;
+  latin1Write(this: Uint8Array, text: string, offset: number, length: number): number;
+};
+
+/**
+ * Makes a socket read into `buffer` and call `onRead` instead of emitting `data`. The `onread` option does
+ * the same, but only for outgoing connections. Saves 2 us. Returns false if the caller must use `data`.
+ */
+export function readIntoBuffer(
+  socket: Socket,
+  buffer: Uint8Array,
+  onRead: (length: number) => void,
+): boolean {
+  const symbols = Object.getOwnPropertySymbols(socket);
+  const [target, callback, generator] = ["kBuffer", "kBufferCb", "kBufferGen"].map((name) =>
+    symbols.find((symbol) => symbol.description === name),
+  );
+  const handle = handleOf(socket);
+  if (!target || !callback || !generator || handle?.useUserBuffer === undefined) return false;
+  Object.assign(socket, { [target]: buffer, [callback]: onRead, [generator]: null });
+  handle.useUserBuffer(buffer);
+  return true;
+}
+
+/**
+ * Writes without the stream's queue, and calls `done` synchronously if the kernel accepts everything.
+ * Saves 1.5 us. Only one write may be in progress, and the caller must not also use `socket.write`.
+ */
+export function writeUnqueued(
+  socket: Socket,
+  bytes: Uint8Array,
+  done: (error?: Error | null) => void,
+): void {
+  socket._write(bytes, "buffer" as BufferEncoding, done);
+}
+
+/**
+ * Returns a function that reports the socket's file descriptor, for `fs.writeSync`, which saves 1.5 us.
+ * It reports -1 for TLS, on Windows, and once the descriptor may have been closed and reused.
+ */
+export function descriptorOf(socket: Socket): () => number {
+  const isEncrypted = (socket as Partial<TLSSocket>).encrypted === true;
+  const descriptor = isEncrypted ? -1 : (handleOf(socket)?.fd ?? -1);
+  return () => (handleOf(socket) === null ? -1 : descriptor);
+}
+
+// Behavior without a public API ----------------------------------------------------------------
+
+/**
+ * The number of written bytes that the kernel has accepted. The public counters change only when a whole
+ * write completes, so they cannot distinguish a slow client from a stalled one.
+ */
+export function takenBytes(socket: Socket): number {
+  const handle = handleOf(socket);
+  return (handle?.bytesWritten ?? 0) - (handle?.writeQueueSize ?? 0);
+}
+
+/** The connection that a server-side TLS socket wraps. The caller must reject the connection on null. */
+export function rawSocketOf(socket: TLSSocket): Socket | null {
+  return (socket as TLSSocket & { readonly _parent?: Socket })._parent ?? null;
+}
+
+/** Lets an HTTP server send a response after the client has half-closed the connection. */
+export function allowHttpHalfOpen(server: HttpServer): void {
+  Object.assign(server, { httpAllowHalfOpen: true });
+}
+
+/** Makes an HTTP server call `close` instead of closing the socket after a `Connection: close` response. */
+export function overrideHttpClose(socket: Socket, close: () => void): void {
+  socket.destroySoon = close;
+}
+
+export type VerifyError = (Error & { readonly code?: string }) | null;
+
+/**
+ * Passes OpenSSL's verification result for the server's certificate through `revise` before Node.js acts
+ * on it. The host name is still checked afterwards. Without the hook, OpenSSL's result applies.
+ */
+export function overrideVerifyError(
+  socket: TLSSocket,
+  revise: (error: VerifyError) => VerifyError,
+): void {
+  const handle = handleOf(socket);
+  const original = handle?.verifyError?.bind(handle);
+  if (handle !== null && original) handle.verifyError = () => revise(original() ?? null);
+}
