@@ -54,7 +54,7 @@ class Child {
   #waiting: (() => void)[] = [];
 
   constructor(directory: string, commitTimeoutMs: number, launcher: readonly string[] = []) {
-    const script = fileURLToPath(new URL("./lmdb-failure-child.js", import.meta.url));
+    const script = fileURLToPath(new URL("../testing/lmdb-failure-child.js", import.meta.url));
     const [program, ...args] = [...launcher, process.execPath];
     this.process = spawn(program!, [...args, script, directory, String(commitTimeoutMs)], {
       stdio: ["pipe", "pipe", "ignore"],
@@ -262,7 +262,7 @@ test("a process that was killed while it read the store does not make it grow", 
     });
   for (let i = 0; i < 5; i++) await write();
   const before = backend.sizeBytes;
-  const script = fileURLToPath(new URL("./lmdb-reader-child.js", import.meta.url));
+  const script = fileURLToPath(new URL("../testing/lmdb-reader-child.js", import.meta.url));
   const child = spawnSync(process.execPath, [script, directory], { encoding: "utf8" });
   assert.deepEqual([child.stdout.trim(), child.signal], ["read 1", "SIGKILL"]);
   for (let i = 0; i < 30; i++) await write();
@@ -280,7 +280,7 @@ test("a store damaged in its structure is never read as if it were whole", async
   }
   await backend.close();
   const whole = fs.readFileSync(path);
-  const script = fileURLToPath(new URL("./lmdb-reader-child.js", import.meta.url));
+  const script = fileURLToPath(new URL("../testing/lmdb-reader-child.js", import.meta.url));
   const read = (content: Uint8Array): string => {
     const place = freshDirectory();
     fs.writeFileSync(join(place, LMDB_FILE), content);

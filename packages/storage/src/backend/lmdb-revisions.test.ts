@@ -8,13 +8,13 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Worker } from "node:worker_threads";
 import { FakeTime } from "@kvorum/base/testing";
+import type { ThreadCommand } from "../testing/lmdb-revisions-thread.ts";
 import { revisionKey } from "./buckets.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
-import type { ThreadCommand } from "./lmdb-revisions-thread.ts";
 
 class Site {
   readonly backend: LmdbBackend;
-  readonly worker = new Worker(new URL("./lmdb-revisions-thread.js", import.meta.url));
+  readonly worker = new Worker(new URL("../testing/lmdb-revisions-thread.js", import.meta.url));
 
   constructor(context: TestContext) {
     const directory = mkdtempSync(join(tmpdir(), "kvorum-revisions-"));

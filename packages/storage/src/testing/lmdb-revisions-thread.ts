@@ -1,8 +1,8 @@
 /** The other thread of lmdb-revisions.test.ts: does what it is told, and answers. */
 
 import { parentPort } from "node:worker_threads";
-import type { RevisionsView } from "./backend-port.ts";
-import { LmdbRevisions } from "./lmdb-revisions.ts";
+import type { RevisionsView } from "../backend/backend-port.ts";
+import { LmdbRevisions } from "../backend/lmdb-revisions.ts";
 
 export type ThreadCommand =
   | { readonly open: string }

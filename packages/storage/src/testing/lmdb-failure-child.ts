@@ -3,7 +3,7 @@
  * arranges for errors meanwhile), commits until something fails, and reports as JSON lines.
  */
 
-import { LmdbBackend } from "./lmdb-backend.ts";
+import { LmdbBackend } from "../backend/lmdb-backend.ts";
 
 const COMMITS = 30;
 

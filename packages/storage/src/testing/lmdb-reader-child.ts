@@ -4,8 +4,8 @@
  * process on such a file, which is why this is one of its own.
  */
 
-import { bucketNames, readUint64 } from "./buckets.ts";
-import { LmdbBackend } from "./lmdb-backend.ts";
+import { bucketNames, readUint64 } from "../backend/buckets.ts";
+import { LmdbBackend } from "../backend/lmdb-backend.ts";
 
 const directory = process.argv[2]!;
 try {
