@@ -70,7 +70,7 @@ export interface Backend {
   releaseCommits(): void;
   /** Changes in the open batch. */
   readonly pendingOperations: number;
-  /** Bytes allocated. */
+  /** Bytes allocated as of the last commit. Must be cheap: the quota reads it for every write. */
   readonly sizeBytes: number;
   /** Bytes allocated and in use. */
   readonly sizeInUseBytes: number;

@@ -425,3 +425,15 @@ test("apply() of auth requests goes on where auth was never set up", () => {
   assert.deepEqual([enabled, authRevision], [false, 1]);
   assert.equal(h.store.appliedIndex, 4);
 });
+
+test("the quota follows the size of the database, however little the writes cost", () => {
+  const h = new StoreHarness({ quotaBackendBytes: 1_000_000_000 });
+  h.backend.sizeBytes = 1000;
+  assert.ok(h.store.fitsQuota(300));
+  // As when a reader keeps freed pages from being reused.
+  h.backend.sizeBytes = 1_000_000_000;
+  assert.ok(!h.store.fitsQuota(300));
+  assert.ok(h.apply({ put: { key: bytes("k") } }).raiseNoSpace);
+  h.backend.sizeBytes = 1000;
+  assert.ok(h.store.fitsQuota(300));
+});

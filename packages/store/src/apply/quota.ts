@@ -39,8 +39,6 @@ export class Quota {
   /** Bytes; Infinity while the quota is off. */
   readonly limitBytes: number;
   readonly #backend: Backend;
-  /** Costs that may be granted before the size of the database is looked up again. */
-  #headroomBytes = 0;
 
   /** @param configuredBytes - 0: the default; negative: off. */
   constructor(backend: Backend, configuredBytes: number) {
@@ -53,17 +51,11 @@ export class Quota {
           : configuredBytes;
   }
 
-  /** Would a request of this cost still fit? */
+  /**
+   * Whether a request of this cost fits, given the size of the database at its last commit. The size
+   * cannot be predicted from costs: while a reader pins old pages, a small write adds whole pages.
+   */
   allows(costBytes: number): boolean {
-    if (costBytes === 0) return true;
-    if (costBytes < this.#headroomBytes) {
-      this.#headroomBytes -= costBytes;
-      return true;
-    }
-    const free = this.limitBytes - this.#backend.sizeBytes;
-    // Asking for the size may cost a system call; far from the limit one look serves for many
-    // requests. A database grows by a small multiple of what is put, hence the sixteenth.
-    this.#headroomBytes = free / 16;
-    return costBytes < free;
+    return costBytes === 0 || this.#backend.sizeBytes + costBytes < this.limitBytes;
   }
 }
