@@ -8,18 +8,21 @@ export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
 
-/** Stored bytes that cannot be what was written. */
+/** Stored bytes that differ from what was written. */
 export class CorruptionError extends Error {
   override readonly name = "CorruptionError";
-  /** The damaged file, or the name of the store that holds the bytes. */
+  /** The corrupt file, or the name of the store that holds the bytes. */
   readonly file: string;
-  /** Byte offset of the damage in the file, or -1 where there is none. */
+  /** Byte offset of the corruption in the file, or -1 if it is unknown. */
   readonly offset: number;
+  /** The backend key of the corrupt record, if only one record is affected. */
+  readonly key: Uint8Array | null;
 
-  constructor(message: string, where: { file: string; offset: number }) {
+  constructor(message: string, where: { file: string; offset: number; key?: Uint8Array }) {
     super(`${message} (${where.file}${where.offset >= 0 ? ` at offset ${where.offset}` : ""})`);
     this.file = where.file;
     this.offset = where.offset;
+    this.key = where.key ?? null;
   }
 }
 

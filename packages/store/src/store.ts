@@ -110,6 +110,7 @@ export class Store {
   #confState: StoredConfState | null = null;
   readonly #current: RangeStreamParts;
   #checkpointRevision = 0;
+  #checkpointError: Error | null = null;
   /** Number of the last checkpoint begun. */
   #checkpointsBegun = 0;
 
@@ -462,6 +463,11 @@ export class Store {
     return this.#checkpointRevision;
   }
 
+  /** Set if the index checkpoint was corrupt when the store was loaded, and was ignored. */
+  get checkpointError(): Error | null {
+    return this.#checkpointError;
+  }
+
   /**
    * Writes the key index into the backend, in slices of a page, so that the next open need not
    * read every record: worth its cost before a close, and when many revisions have come since
@@ -499,8 +505,12 @@ export class Store {
       counters: this.counters,
       ...(options.readSizes === undefined ? {} : { readSizes: options.readSizes }),
     });
-    const { checkpointRevision, ...compactions } = restoreMvcc(mvcc, { crc32c, hashSeed });
+    const { checkpointRevision, checkpointError, ...compactions } = restoreMvcc(mvcc, {
+      crc32c,
+      hashSeed,
+    });
     this.#checkpointRevision = checkpointRevision;
+    this.#checkpointError = checkpointError;
     const ranges = new RangeReader(mvcc);
     const txns = new TxnRunner(mvcc, ranges);
     const compactor = new Compactor(mvcc, { crc32c, ...compactions });

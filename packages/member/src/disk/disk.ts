@@ -110,6 +110,11 @@ export function openDisk(
       ...(settings.readSizes === undefined ? {} : { readSizes: settings.readSizes }),
       ...(settings.authTokenTtlMs === undefined ? {} : { tokenTtlMs: settings.authTokenTtlMs }),
     });
+    if (store.checkpointError !== null) {
+      logger.warn("ignored a corrupt index checkpoint and rebuilt the index; check the disk", {
+        error: store.checkpointError.message,
+      });
+    }
     const bridged = bridgeLostTail(opened, {
       store,
       snapshotFiles,

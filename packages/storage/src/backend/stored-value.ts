@@ -127,6 +127,6 @@ export function recordDamage(options: {
   const shown = bytesToHex(options.key.subarray(0, 64));
   return new CorruptionError(
     `the record of bucket ${options.bucket}, key 0x${shown} ${options.what ?? "does not match its checksum"}`,
-    { file: options.file, offset: -1 },
+    { file: options.file, offset: -1, key: Uint8Array.from(options.key) },
   );
 }

@@ -1,6 +1,6 @@
 /**
  * The key index, written to bucket `kvorum` so that opening a large store reads a few hundred
- * pages instead of every record. Nothing depends on it: whenever it is missing, old, damaged or of
+ * pages instead of every record. Nothing depends on it: whenever it is missing, old, corrupt or of
  * another version, the index is rebuilt from the records.
  *
  * Entry `index`, the header; all integers big-endian:
@@ -26,7 +26,14 @@
  * until the header of the new one is written.
  */
 
-import { type Crc32c, compareBytes, concatBytes, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
+import {
+  CorruptionError,
+  type Crc32c,
+  compareBytes,
+  concatBytes,
+  EMPTY_BYTES,
+  utf8ToBytes,
+} from "@kvorum/base";
 import type { Backend } from "../backend-port.ts";
 import { KeyIndex } from "./key-index.ts";
 import { CHECKPOINT_PAGE_BYTES } from "./limits.ts";
@@ -74,7 +81,7 @@ export function* writeIndexCheckpoint(
   crc32c: Crc32c,
 ): Generator<void, number> {
   const { index, backend, revision } = source;
-  const former = readHeader(backend, crc32c);
+  const former = readFormerHeader(backend, crc32c);
   const slot = former?.slot === 0 ? 1 : 0;
   yield* deleteAbandoned(backend, slot);
   if (former === null) yield* deleteAbandoned(backend, 1 - slot);
@@ -121,7 +128,8 @@ export function* writeIndexCheckpoint(
 
 /**
  * The index as of the last checkpoint, without what a compaction at `compactRevision` drops; null
- * where there is none that can be used, such as one that is older than that compaction.
+ * if there is no usable checkpoint, for example because it is older than that compaction.
+ * @throws CorruptionError if the backend finds one of its records corrupt.
  */
 export function loadIndexCheckpoint(
   backend: Backend,
@@ -424,19 +432,49 @@ function pageKey(slot: number, page: number): Uint8Array {
   return concatBytes([utf8ToBytes(`index/${slot}`), number]);
 }
 
-/** Pages of a checkpoint that never got its header. Yields after each: to find its key is to read it. */
+/**
+ * Deletes the pages of a checkpoint without a valid header. Yields after each page, because the scan
+ * that finds its key also reads its value.
+ */
 function* deleteAbandoned(backend: Backend, slot: number): Generator<void, void> {
   const end = pageKey(slot, 0xffff_ffff);
-  for (let page = 0; ; page++) {
-    let found = -1;
-    backend.scan("kvorum", { start: pageKey(slot, page), end }, (key) => {
-      found = readUint32(key, key.length - 4);
+  for (let start = pageKey(slot, 0); ; ) {
+    const key = firstKey(backend, { start, end });
+    if (key === null) return;
+    backend.delete("kvorum", key);
+    start = concatBytes([key, Uint8Array.of(0)]);
+    yield;
+  }
+}
+
+/** The first key in the range, even if its record is corrupt. */
+function firstKey(
+  backend: Backend,
+  range: { start: Uint8Array; end: Uint8Array },
+): Uint8Array | null {
+  let first: Uint8Array | null = null;
+  try {
+    backend.scan("kvorum", range, (key) => {
+      first = Uint8Array.from(key);
       return false;
     });
-    if (found < 0) return;
-    page = found;
-    backend.delete("kvorum", pageKey(slot, page));
-    yield;
+    return first;
+  } catch (error) {
+    const key = error instanceof CorruptionError ? error.key : null;
+    const isInRange =
+      key !== null && compareBytes(key, range.start) >= 0 && compareBytes(key, range.end) < 0;
+    if (!isInRange) throw error;
+    return key;
+  }
+}
+
+/** The header that a new checkpoint replaces. A corrupt one is treated as missing and overwritten. */
+function readFormerHeader(backend: Backend, crc32c: Crc32c): Header | null {
+  try {
+    return readHeader(backend, crc32c);
+  } catch (error) {
+    if (error instanceof CorruptionError) return null;
+    throw error;
   }
 }
 

@@ -3,9 +3,9 @@
  * index, the current and the compacted revision, and which keys belong to leases.
  */
 
-import type { Crc32c } from "@kvorum/base";
+import { CorruptionError, type Crc32c } from "@kvorum/base";
 import { FINISHED_COMPACT_REVISION, SCHEDULED_COMPACT_REVISION } from "./compactor.ts";
-import { loadIndexCheckpoint } from "./index-checkpoint.ts";
+import { type LoadedIndex, loadIndexCheckpoint } from "./index-checkpoint.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 import { RecordReader } from "./record.ts";
 import {
@@ -28,6 +28,8 @@ export interface StoredCompactions {
 export interface RestoredMvcc extends StoredCompactions {
   /** Revision of the index checkpoint that was used; 0 if none was. */
   readonly checkpointRevision: number;
+  /** Set if the checkpoint was corrupt, so that the index was rebuilt from the records. */
+  readonly checkpointError: CorruptionError | null;
 }
 
 /** @throws CorruptionError where a record cannot be read. */
@@ -38,7 +40,14 @@ export function restoreMvcc(
   const finishedRevision = metaRevision(mvcc, FINISHED_COMPACT_REVISION);
   const scheduledRevision = metaRevision(mvcc, SCHEDULED_COMPACT_REVISION);
   const compacted = Math.max(finishedRevision, scheduledRevision);
-  const loaded = loadIndexCheckpoint(mvcc.backend, { ...options, compactRevision: compacted });
+  let loaded: LoadedIndex | null = null;
+  let checkpointError: CorruptionError | null = null;
+  try {
+    loaded = loadIndexCheckpoint(mvcc.backend, { ...options, compactRevision: compacted });
+  } catch (error) {
+    if (!(error instanceof CorruptionError)) throw error;
+    checkpointError = error;
+  }
   const checkpointRevision = loaded?.revision ?? 0;
   if (loaded !== null) mvcc.index = loaded.index;
   const lastMain = scanRecords(mvcc, loaded === null ? 0 : checkpointRevision + 1);
@@ -47,7 +56,7 @@ export function restoreMvcc(
     compacted,
   });
   attachLeases(mvcc);
-  return { finishedRevision, scheduledRevision, checkpointRevision };
+  return { finishedRevision, scheduledRevision, checkpointRevision, checkpointError };
 }
 
 function metaRevision(mvcc: MvccStore, key: Uint8Array): number {
