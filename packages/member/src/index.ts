@@ -22,6 +22,7 @@ export {
   type Bootstrap,
   type BootstrapMember,
   CLUSTER_VERSION,
+  DEFAULT_QUOTA_BYTES,
   type MemberDirectories,
   type MemberSettings,
   type MemberWorld,

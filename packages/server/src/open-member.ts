@@ -5,6 +5,7 @@ import { resolve } from "node:path";
 import { SeededRandom, type Timers } from "@kvorum/base";
 import {
   type Bootstrap,
+  DEFAULT_QUOTA_BYTES,
   MemberRemoved,
   openCommitThread,
   SERVER_VERSION,
@@ -120,7 +121,10 @@ export async function openMember(
 function diskStorage(config: ServerConfig, timers: Timers): NonNullable<Ports["storage"]> {
   const isSynced = !config.unsafeNoFsync;
   const fileSystem = new NodeFileSystem({ isSynced });
-  return { fileSystem, engine: lmdbEngine({ fileSystem, timers, isSynced, openCommitThread }) };
+  // Without a quota, start as with the default one. The map grows on demand.
+  const expectedBytes = config.effectiveQuotaBytes || DEFAULT_QUOTA_BYTES;
+  const engine = lmdbEngine({ fileSystem, timers, isSynced, expectedBytes, openCommitThread });
+  return { fileSystem, engine };
 }
 
 /** The first of the advertised peer URLs that names an address of this machine. */

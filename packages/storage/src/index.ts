@@ -23,7 +23,7 @@ export {
 export { type CommitPart, type CommitThread, ReceivedBatch } from "./backend/commit-parts.ts";
 export { EditedView } from "./backend/edited-view.ts";
 export { LmdbBackend, type LmdbBackendOptions } from "./backend/lmdb-backend.ts";
-export { checkLmdbFileToRead } from "./backend/lmdb-file.ts";
+export { checkLmdbFile } from "./backend/lmdb-file.ts";
 export { LmdbRevisions } from "./backend/lmdb-revisions.ts";
 export { LMDB_FILE } from "./backend/lmdb-store-files.ts";
 export { MemoryBackend } from "./backend/memory-backend.ts";

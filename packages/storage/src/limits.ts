@@ -48,11 +48,28 @@ export const LARGE_COMMIT_PART_BYTES = 2 << 20;
 /** Bytes. Longest bucket key stored as it is; a longer one is stored as a prefix and a digest. */
 export const ENGINE_KEY_BYTES = 1_900;
 
-/** Bytes of address space reserved for the LMDB map; grows by itself when a store needs more. */
-export const ENGINE_MAP_BYTES = 64 * 2 ** 30;
+/**
+ * Address space for the LMDB map: this factor times the quota or the file size, whichever is larger.
+ * LMDB grows the map when a store needs more, but never unmaps the old one, and crashes if the
+ * address space is exhausted then.
+ */
+export const ENGINE_MAP_FACTOR = 1.5;
+/** Bytes. Bounds of the quota in that formula; a huge quota is a common way to say "unlimited". */
+export const ENGINE_MAP_MIN_BYTES = 64 * 2 ** 20;
+export const ENGINE_MAP_MAX_BYTES = 64 * 2 ** 30;
 
-/** Free pages that the engine remembers between two transactions; below the 508 of one record. */
-export const ENGINE_FREE_PAGES_REMEMBERED = 400;
+/**
+ * Entries of the free list after which LMDB stops loading more in search of a run of pages, and
+ * extends the file instead. Merging takes quadratic time: with LMDB's default of 50,000, every commit
+ * of a large value to a fragmented store costs half a second of CPU time.
+ */
+export const ENGINE_FREE_PAGES_LOADED = 2000;
+
+/** Bytes. Every startup verifies the pages of a store up to this size; larger ones after a crash. */
+export const ALWAYS_VERIFIED_BYTES = 32 << 20;
+/** Bytes that verification reads at a time if pages are adjacent, and checks between two yields. */
+export const VERIFY_READ_AHEAD_BYTES = 64 << 10;
+export const VERIFY_SLICE_BYTES = 512 << 10;
 
 /**
  * Bytes of a record from which on it is appended. A plain put leaves room for one record in each page,

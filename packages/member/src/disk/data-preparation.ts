@@ -9,7 +9,7 @@
 
 import { join } from "node:path";
 import {
-  checkLmdbFileToRead,
+  checkLmdbFile,
   type DataDirectory,
   LMDB_FILE,
   openDataDirectory,
@@ -70,8 +70,8 @@ async function prepare(
       return { takenOver: await takeOverGoMember(task), installed: null };
     }
     if (directory.stores === "lmdb" && !directory.hasWal && !settings.forceNewCluster) {
-      // Whose store is damaged as well should hear of that first.
-      checkLmdbFileToRead(fileSystem, join(directory.snapDirectory, LMDB_FILE));
+      // If the store is also corrupt, report that first.
+      checkLmdbFile(fileSystem, join(directory.snapDirectory, LMDB_FILE), "directory");
       throw missingLog(directory);
     }
     return { takenOver: null, installed: await installReceived(task) };

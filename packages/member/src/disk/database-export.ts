@@ -108,8 +108,8 @@ async function writeDatabase(
 }
 
 /**
- * The same as a copy in the engine's own format, for members of the same kind. The engine cannot
- * be interrupted.
+ * The same as a copy in the engine's own format, for members of the same kind. Rejects with a
+ * CorruptionError if the store is corrupt.
  */
 export async function copyDatabase(
   disk: Disk,
@@ -117,7 +117,7 @@ export async function copyDatabase(
   signal: AbortSignal,
 ): Promise<ExportedDatabase> {
   signal.throwIfAborted();
-  const copy = await copies.open(disk.backend, temporaryPath(disk));
+  const copy = await copies.open(disk.backend, temporaryPath(disk), signal);
   try {
     signal.throwIfAborted();
     return {

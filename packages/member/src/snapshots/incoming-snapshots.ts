@@ -168,7 +168,7 @@ export class IncomingSnapshots {
     let isTaken = false;
     try {
       built = arriving.isCopy
-        ? await engine.copies!.take({ path, directory })
+        ? await engine.copies!.take({ path, directory, signal })
         : await engine.build({ path, directory, signal });
       if (this.#hasStopped) throw new SnapshotRefused("server stopped");
       if (built.appliedIndex > index) {

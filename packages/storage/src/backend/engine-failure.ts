@@ -1,13 +1,17 @@
-/** What an error of the key-value engine means, and how its store is made sound after one. */
+/** Translates LMDB's errors, and makes a store durable again after a failed sync. */
 
-import { statfsSync } from "node:fs";
+import { accessSync, constants, statfsSync } from "node:fs";
 import { dirname } from "node:path";
-import { StorageError } from "../errors.ts";
+import { CorruptionError } from "@kvorum/base";
+import { StorageError, systemCodeOf } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
 import { WAL_READ_WINDOW_BYTES } from "../limits.ts";
+import { mapBytesFor } from "./lmdb-engine.ts";
 
-/** The system's numbers of an input/output error, and of a full disk. */
+/** Linux error numbers, which LMDB passes through. */
 const EIO = 5;
+const ENOMEM = 12;
+const EACCES = 13;
 const ENOSPC = 28;
 /** A disk with less free than this cut the engine's write short: it writes more at a time. */
 const FULL_DISK_BYTES = 64 * 1024;
@@ -20,7 +24,46 @@ export function engineFailure(action: string, path: string, error: unknown): Sto
     const cause = new Error("no space left on device", { cause: error });
     return new StorageError("engine-failed", { action, path, cause, systemCode: "ENOSPC" });
   }
+  if (isPageLeak(error)) {
+    const cause = new Error(
+      "its free list is incomplete; no data is lost, but only a store that is restored from " +
+        "`etcdctl snapshot save` can be defragmented again",
+      { cause: error },
+    );
+    return new StorageError("engine-failed", { action, path, cause });
+  }
   return new StorageError("engine-failed", { action, path, cause: error });
+}
+
+/** A compacting copy fails with this error, which has no code, if used and free pages do not add up. */
+export function isPageLeak(error: unknown): boolean {
+  return error instanceof Error && error.message.startsWith("MDB_INCOMPATIBLE");
+}
+
+/** Like `engineFailure`, but names the cause of errors that LMDB reports vaguely when it opens a file. */
+export function openFailure(path: string, error: unknown, expectedBytes?: number): Error {
+  if (error instanceof CorruptionError) return error;
+  const code = isEngineError(error) ? error.code : 0;
+  if (code === ENOMEM) {
+    const mib = Math.ceil(mapBytesFor(path, expectedBytes) / 2 ** 20);
+    const cause = new Error(
+      `cannot reserve ${mib} MiB of address space; raise the limit (ulimit -v, LimitAS=)` +
+        (expectedBytes === undefined ? "" : " or lower --quota-backend-bytes"),
+      { cause: error },
+    );
+    return new StorageError("engine-failed", { action: "open", path, cause, systemCode: "ENOMEM" });
+  }
+  const lockPath = `${path}-lock`;
+  return engineFailure("open", code === EACCES && isDenied(lockPath) ? lockPath : path, error);
+}
+
+function isDenied(path: string): boolean {
+  try {
+    accessSync(path, constants.R_OK | constants.W_OK);
+    return false;
+  } catch (error) {
+    return systemCodeOf(error) === "EACCES";
+  }
 }
 
 /** LMDB's binding throws plain errors that carry a numeric code. */

@@ -32,9 +32,10 @@ import {
   REVISION_KEY_BYTES,
   TOMBSTONE_KEY_BYTES,
 } from "./buckets.ts";
-import { engineFailure } from "./engine-failure.ts";
+import { openFailure } from "./engine-failure.ts";
 import { LmdbCommits, type LmdbCommitsOptions } from "./lmdb-commits.ts";
 import { LmdbEngine } from "./lmdb-engine.ts";
+import { checkLmdbFile } from "./lmdb-file.ts";
 import { LmdbFileWork } from "./lmdb-file-work.ts";
 import { LmdbLifetime } from "./lmdb-lifetime.ts";
 import { LMDB_FILE, LmdbStoreFiles } from "./lmdb-store-files.ts";
@@ -57,8 +58,8 @@ export interface LmdbBackendOptions extends LmdbCommitsOptions {
   readonly fileSystem?: FileSystem;
   /** See LmdbEngine. */
   readonly isSynced?: boolean;
-  /** Address space reserved at first; for tests. */
-  readonly mapBytes?: number;
+  /** The size that the store may reach, usually the quota. Determines the address space to reserve. */
+  readonly expectedBytes?: number | undefined;
 }
 
 export class LmdbBackend implements Backend {
@@ -76,9 +77,9 @@ export class LmdbBackend implements Backend {
       options.onFailure(error);
       this.#commits.abandon(error);
     });
-    const { isSynced = true } = options;
+    const { isSynced = true, expectedBytes } = options;
     this.#lifetime = lifetime;
-    this.#store = new OpenLmdbStore(engine, { files, lifetime, isSynced });
+    this.#store = new OpenLmdbStore(engine, { files, lifetime, isSynced, expectedBytes });
     this.#commits = new LmdbCommits(this.#store, options);
     this.#fileWork = new LmdbFileWork(this.#store, this.#commits);
     try {
@@ -90,19 +91,15 @@ export class LmdbBackend implements Backend {
 
   /** @throws StorageError `engine-failed`; CorruptionError */
   static open(options: LmdbBackendOptions): LmdbBackend {
-    const { fileSystem = new NodeFileSystem(), isSynced = true, mapBytes } = options;
+    const { fileSystem = new NodeFileSystem(), isSynced = true, expectedBytes } = options;
     const path = join(options.directory, LMDB_FILE);
     const files = new LmdbStoreFiles(fileSystem, path);
     files.prepare();
     let engine: LmdbEngine;
     try {
-      engine = new LmdbEngine({
-        path,
-        isSynced,
-        ...(mapBytes === undefined ? {} : { mapBytes }),
-      });
+      engine = new LmdbEngine({ path, isSynced, expectedBytes });
     } catch (error) {
-      throw engineFailure("open", path, error);
+      throw openFailure(path, error, expectedBytes);
     }
     try {
       return new LmdbBackend(options, files, engine);
@@ -124,13 +121,13 @@ export class LmdbBackend implements Backend {
   }): LmdbBackend {
     const { path, fileSystem } = options;
     const files = new LmdbStoreFiles(fileSystem, path, { isOwner: false });
-    files.check();
+    checkLmdbFile(fileSystem, path, "pages");
     try {
       const engine = new LmdbEngine({ path, readOnly: true });
       const directory = dirname(path);
       return new LmdbBackend({ ...options, directory, onFailure: () => {} }, files, engine);
     } catch (error) {
-      throw engineFailure("open", path, error);
+      throw openFailure(path, error);
     }
   }
 
@@ -233,6 +230,10 @@ export class LmdbBackend implements Backend {
     this.#commits.flush(callback);
   }
 
+  get path(): string {
+    return this.#store.files.path;
+  }
+
   get pendingOperations(): number {
     return this.#commits.batch.operations;
   }
@@ -321,6 +322,8 @@ export class LmdbBackend implements Backend {
     await this.#fileWork.finished();
     await this.#commits.close();
     // After a failure a commit may never settle, and closing would wait for it.
-    if (this.#lifetime.failure === null) await this.#store.records.engine.close();
+    if (this.#lifetime.failure !== null) return;
+    await this.#store.records.engine.close();
+    this.#store.files.markClosed();
   }
 }

@@ -7,11 +7,15 @@
  * after a restart.
  */
 
+import { statSync } from "node:fs";
+import { bytesToLatin1 } from "@kvorum/base";
 import { type Database, open, type RootDatabase } from "lmdb";
 import {
   APPENDED_FROM_BYTES,
-  ENGINE_FREE_PAGES_REMEMBERED,
-  ENGINE_MAP_BYTES,
+  ENGINE_FREE_PAGES_LOADED,
+  ENGINE_MAP_FACTOR,
+  ENGINE_MAP_MAX_BYTES,
+  ENGINE_MAP_MIN_BYTES,
   ENGINE_READERS,
 } from "../limits.ts";
 import type { Batch } from "./batch.ts";
@@ -36,6 +40,16 @@ interface EngineStats {
   readonly free: EngineStats;
 }
 
+/** The address space to reserve for the file at `path`, which need not exist yet. */
+export function mapBytesFor(path: string, expectedBytes: number = ENGINE_MAP_MIN_BYTES): number {
+  const fileBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
+  const bytes = Math.max(Math.min(expectedBytes, ENGINE_MAP_MAX_BYTES), fileBytes);
+  return Math.ceil((bytes * ENGINE_MAP_FACTOR) / MAP_ALIGNMENT_BYTES) * MAP_ALIGNMENT_BYTES;
+}
+
+/** A multiple of every page size. */
+const MAP_ALIGNMENT_BYTES = 256 << 10;
+
 export class LmdbEngine {
   readonly path: string;
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
@@ -50,26 +64,29 @@ export class LmdbEngine {
 
   constructor(options: {
     path: string;
-    mapBytes?: number;
+    /** The size that the file is expected to reach; see `mapBytesFor`. */
+    expectedBytes?: number | undefined;
     readOnly?: boolean;
     /** False: commits are not synced, and nothing survives a power cut. */
     isSynced?: boolean;
   }) {
     this.path = options.path;
     const encodings = { encoding: "binary", keyEncoding: "binary" } as const;
-    // Not in the package's types: how many changes of a batch are queued before the writer thread
-    // begins with them. It would poll for the rest and take a processor from us.
-    const startWhole = { batchStartThreshold: Number.MAX_SAFE_INTEGER };
-    // Nor is how many free pages are remembered between two transactions. A longer list is several
-    // records; the package may rewrite some of them so that a page stands in two, and fails the commit.
-    const oneRecord = { maxFreeSpaceToRetain: ENGINE_FREE_PAGES_REMEMBERED };
+    // These options are missing from the package's type declarations.
+    const untypedOptions = {
+      // Start the writer thread only when the whole batch is queued. It would busy-wait for the rest.
+      batchStartThreshold: Number.MAX_SAFE_INTEGER,
+      // Reload the free list in every transaction. The package saves only the parts of a cached list
+      // that it believes have changed, and misses some: it then lists a page twice or aborts.
+      maxFreeSpaceToRetain: 0,
+      maxFreeSpaceToLoad: ENGINE_FREE_PAGES_LOADED,
+    };
     this.#root = open<Uint8Array, Uint8Array>(options.path, {
-      ...startWhole,
-      ...oneRecord,
+      ...untypedOptions,
       ...encodings,
       noSubdir: true,
       maxDbs: bucketNames.length + 1,
-      mapSize: options.mapBytes ?? ENGINE_MAP_BYTES,
+      mapSize: mapBytesFor(options.path, options.expectedBytes),
       maxReaders: ENGINE_READERS,
       overlappingSync: false,
       noSync: options.isSynced === false,
@@ -158,11 +175,15 @@ export class LmdbEngine {
     const revisions = this.#buckets.key;
     const records = batch.revisions;
     const mayAppend = records.longestBytes >= APPENDED_FROM_BYTES && this.#isBehindAll(records);
+    const overrides = batch.changes("key");
     const written = revisions.batch(() => {
       for (let i = 0; i < records.count; i++) {
         const tombstone = records.isTombstone(i);
         const key = this.#revisionKeys[tombstone ? 1 : 0];
         putRevisionKey(key, records.main(i), records.sub(i), tombstone);
+        // Never write and free overflow pages in one transaction, as a compaction right after a put
+        // would: the package adds them to its free list without marking the list as changed.
+        if (overrides.size > 0 && overrides.has(bytesToLatin1(key))) continue;
         const value = records.value(i);
         const isAppended = mayAppend && value.length >= APPENDED_FROM_BYTES;
         if (isAppended) revisions.put(key, value, APPEND).catch(toldByBatch);

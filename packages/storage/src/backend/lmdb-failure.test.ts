@@ -7,7 +7,7 @@ import * as os from "node:os";
 import { join } from "node:path";
 import { after, test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { CorruptionError, SeededRandom, utf8ToBytes } from "@kvorum/base";
+import { CorruptionError, utf8ToBytes } from "@kvorum/base";
 import { StorageError } from "../errors.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
@@ -271,43 +271,6 @@ test("a process that was killed while it read the store does not make it grow", 
   await backend.close();
 });
 
-test("a store damaged in its structure is never read as if it were whole", async () => {
-  const directory = freshDirectory();
-  const path = join(directory, LMDB_FILE);
-  const backend = open(directory);
-  for (let main = 2; main < 602; main++) {
-    backend.putRevision(main, 0, false, new Uint8Array(100).fill(main));
-  }
-  await backend.close();
-  const whole = fs.readFileSync(path);
-  const script = fileURLToPath(new URL("../testing/lmdb-reader-child.js", import.meta.url));
-  const read = (content: Uint8Array): string => {
-    const place = freshDirectory();
-    fs.writeFileSync(join(place, LMDB_FILE), content);
-    const child = spawnSync(process.execPath, [script, place], { encoding: "utf8" });
-    // No line: the engine ended the process, which serves nobody.
-    return child.stdout.trim();
-  };
-  assert.equal(read(whole), "read 600");
-  const seed = 9;
-  const random = new SeededRandom(seed);
-  const outcomes: string[] = [];
-  const pages = whole.length / 4096;
-  for (let round = 0; round < 14; round++) {
-    const damaged = Buffer.from(whole);
-    const start = (2 + random.below(pages - 2)) * 4096;
-    if (round % 2 === 0) damaged.fill(0, start, start + 4096);
-    else damaged[start + 16 + random.below(80)]! ^= 1 << random.below(8);
-    outcomes.push(read(damaged));
-  }
-  outcomes.push(read(whole.subarray(0, -9 * 4096)));
-  for (const outcome of outcomes) {
-    // Free pages and unused bytes of a page may change without harm.
-    assert.match(outcome, /^(|read 600|refused \w+)$/, `seed ${seed}: ${outcomes.join(", ")}`);
-  }
-  assert.ok(outcomes.filter((outcome) => outcome !== "read 600").length >= 6, outcomes.join(", "));
-});
-
 test("LmdbBackend finds a record that stands under another key or in another bucket", async () => {
   const { LmdbEngine } = await import("./lmdb-engine.ts");
   const { Batch } = await import("./batch.ts");
@@ -341,7 +304,7 @@ test("LmdbBackend grows beyond the address space that it reserved at first", asy
     directory,
     timers: frozenTimers,
     onFailure: (error) => failures.push(error),
-    mapBytes: 256 << 10,
+    expectedBytes: 128 << 10,
   });
   for (let round = 0; round < 20; round++) {
     for (let i = 0; i < 100; i++) {
@@ -369,7 +332,7 @@ test("LmdbBackend grows beyond the address space that it reserved at first", asy
   assert.equal(backend.getRevision(1950, 0)![5], 19);
   assert.deepEqual(
     fs.readdirSync(directory).sort(),
-    [LMDB_FILE, `${LMDB_FILE}-lock`],
+    [LMDB_FILE, `${LMDB_FILE}-lock`, `${LMDB_FILE}.open`],
     "no temporary file is left",
   );
   backend.putRevision(5000, 0, false, new Uint8Array(3).fill(9));

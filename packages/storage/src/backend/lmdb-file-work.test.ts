@@ -16,7 +16,10 @@ const root = fs.mkdtempSync(join(os.tmpdir(), "kvorum-file-work-"));
 after(() => fs.rmSync(root, { recursive: true, force: true }));
 
 const RECORDS = 4000;
-const engine = lmdbEngine({ fileSystem: new NodeFileSystem(), timers: new FakeTime() });
+const engine = lmdbEngine({
+  fileSystem: new NodeFileSystem(),
+  timers: new FakeTime({ isSoonReal: true }),
+});
 
 function open(name: string): { backend: Backend; directory: string } {
   const directory = join(root, name);
@@ -75,7 +78,7 @@ test("a defragmentation behind a copy makes the store smaller all the same", asy
 
 test("a copy of a sparse store is its own file where a compact one could fill the disk", async () => {
   const fileSystem = new NodeFileSystem();
-  const crowded = lmdbEngine({ fileSystem, timers: new FakeTime() });
+  const crowded = lmdbEngine({ fileSystem, timers: new FakeTime({ isSoonReal: true }) });
   const directory = join(root, "crowded");
   fs.mkdirSync(directory);
   const backend = crowded.open({ directory, onFailure: (error) => assert.fail(String(error)) });

@@ -7,8 +7,8 @@ import { assert } from "@kvorum/base";
 import type { StorageError } from "../errors.ts";
 import type { OpenFile } from "../file-system.ts";
 import { hasRoom } from "../free-room.ts";
-import type { BuiltStore, StoreCopy } from "./backend-port.ts";
-import { engineFailure } from "./engine-failure.ts";
+import type { BackendView, BuiltStore, StoreCopy } from "./backend-port.ts";
+import { engineFailure, isPageLeak } from "./engine-failure.ts";
 import type { LmdbCommits } from "./lmdb-commits.ts";
 import type { LmdbEngine } from "./lmdb-engine.ts";
 import { readLmdbFile } from "./lmdb-file.ts";
@@ -149,20 +149,22 @@ export class LmdbFileWork {
     const { fileSystem } = store.files;
     const view = store.openView();
     const { sizeBytes, sizeInUseBytes } = store.sizes();
-    const isLive =
-      sizeInUseBytes >= sizeBytes * MIN_SHARE_IN_USE ||
-      !hasRoom(fileSystem, { path, sizeBytes: sizeInUseBytes });
-    const pin = isLive ? store.openView() : null;
+    const isWorthCompacting =
+      sizeInUseBytes < sizeBytes * MIN_SHARE_IN_USE &&
+      hasRoom(fileSystem, { path, sizeBytes: sizeInUseBytes });
+    let pin: BackendView | null = null;
     try {
-      if (!isLive) await store.records.engine.copyCompact(path);
+      const isLive = !isWorthCompacting || !(await this.#tryCopyCompact(path));
+      if (isLive) pin = store.openView();
       const file = fileSystem.open(isLive ? store.files.path : path, "read");
-      const content = isLive ? readLmdbFile(file) : wholeFile(file);
+      const content = isLive ? readLmdbFile(file) : file;
       const close = (): void => {
         pin?.close();
         file.close();
         if (!isLive) fileSystem.remove(path);
       };
-      return { ...content, view, close };
+      const read: StoreCopy["read"] = (offset, length) => content.read(offset, length);
+      return { sizeBytes: content.sizeBytes(), read, view, close };
     } catch (error) {
       view.close();
       pin?.close();
@@ -170,11 +172,16 @@ export class LmdbFileWork {
       throw engineFailure("copy", store.files.path, error);
     }
   }
-}
 
-function wholeFile(file: OpenFile): Pick<StoreCopy, "sizeBytes" | "read"> {
-  return {
-    sizeBytes: file.sizeBytes(),
-    read: (offset, length) => file.read(offset, length),
-  };
+  /** Returns false if LMDB cannot compact the store, which must not keep it from being sent. */
+  async #tryCopyCompact(path: string): Promise<boolean> {
+    try {
+      await this.#store.records.engine.copyCompact(path);
+      return true;
+    } catch (error) {
+      if (!isPageLeak(error)) throw error;
+      this.#store.files.fileSystem.remove(path);
+      return false;
+    }
+  }
 }

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import type { OpenFile } from "../file-system.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
+import { pageBytesOf } from "../testing/lmdb-files.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
-import { checkLmdbFileToRead } from "./lmdb-file.ts";
+import { checkLmdbFile } from "./lmdb-file.ts";
 import { LMDB_FILE } from "./lmdb-store-files.ts";
 import { RunningStore } from "./running-store.ts";
 
@@ -54,7 +55,7 @@ class BusyFileSystem extends NodeFileSystem {
   }
 }
 
-test("whoever only reads a store never writes to its file, whatever its owner does", async () => {
+test("opening a store read-only never writes to its file", async () => {
   const backend = open("running");
   await fill(backend, 2, 500);
   const path = join(directory, "running", LMDB_FILE);
@@ -83,11 +84,12 @@ test("a file that ends before its last page can be read unless a page in use is 
   await backend.close();
   const { size } = fs.statSync(path);
   claimPages(path, 2);
-  checkLmdbFileToRead(new NodeFileSystem(), path);
+  checkLmdbFile(new NodeFileSystem(), path, "directory");
   assert.equal(fs.statSync(path).size, size);
-  fs.truncateSync(path, size - 4096);
-  const refused = new RegExp(`${size - 4096} bytes instead of ${size}`);
-  assert.throws(() => checkLmdbFileToRead(new NodeFileSystem(), path), refused);
+  const shorter = size - pageBytesOf(fs.readFileSync(path));
+  fs.truncateSync(path, shorter);
+  const rejection = new RegExp(`${shorter} bytes instead of ${size}`);
+  assert.throws(() => checkLmdbFile(new NodeFileSystem(), path, "directory"), rejection);
 });
 
 /** Moves the last page that both meta pages name behind the end of the file. */
@@ -95,7 +97,7 @@ function claimPages(path: string, count: number): void {
   const bytes = fs.readFileSync(path);
   const file = fs.openSync(path, "r+");
   const last = Buffer.alloc(8);
-  last.writeBigUInt64LE(BigInt(bytes.length / 4096 - 1 + count));
-  for (const page of [0, 4096]) fs.writeSync(file, last, 0, 8, page + 144);
+  last.writeBigUInt64LE(BigInt(bytes.length / pageBytesOf(bytes) - 1 + count));
+  for (const page of [0, pageBytesOf(bytes)]) fs.writeSync(file, last, 0, 8, page + 144);
   fs.closeSync(file);
 }

@@ -1,4 +1,8 @@
-/** What the engine does with pages that become free: its list of them must never lose the store. */
+/**
+ * LMDB's free list under random commits, compactions and long readers. The `lmdb` package has
+ * rewritten this part of LMDB, so run these tests with many seeds before upgrading it:
+ * `KVORUM_FREE_PAGE_SEEDS=200 npm test -- packages/storage/src/backend/lmdb-free-pages.test.ts`
+ */
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
@@ -7,6 +11,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
+import { pageBytesOf, verifyFile } from "../testing/lmdb-files.ts";
 import type { BackendView } from "./backend-port.ts";
 import { revisionKey } from "./buckets.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
@@ -32,17 +37,17 @@ class History {
     this.#backend = this.#open();
   }
 
-  put(count: number): void {
+  put(count: number, fixedLength?: number): void {
     const { random } = this;
     for (let i = 0; i < count; i++) {
-      const length = 1 + random.below(random.below(20) === 0 ? 20_000 : 700);
+      const length = fixedLength ?? 1 + random.below(random.below(20) === 0 ? 20_000 : 700);
       const fill = random.below(256);
       this.#backend.putRevision(this.#next, 0, false, new Uint8Array(length).fill(fill));
       this.#content.set(this.#next++, { length, fill });
     }
   }
 
-  /** As compactions do: most records up to some revision, or all. */
+  /** Like a compaction: deletes most or all records up to a random revision. */
   deleteOld(): void {
     const { random } = this;
     const end = this.#first + random.below(this.#next - this.#first);
@@ -80,7 +85,31 @@ class History {
     this.#backend = this.#open();
   }
 
+  /** Deletes every other record, which leaves single free pages between pages in use. */
+  fragment(start = this.#first, end = this.#next): void {
+    for (let main = start; main < end; main += 2) {
+      if (!this.#content.delete(main)) continue;
+      this.#backend.delete("key", revisionKey({ main, sub: 0, tombstone: false }));
+    }
+  }
+
+  /** How many tree and overflow pages the last commit wrote. */
+  lastCommitPagesCount(): number {
+    const content = fs.readFileSync(this.#backend.path);
+    const pageBytes = pageBytesOf(content);
+    const last = Math.max(...[0, pageBytes].map((meta) => content.readUInt32LE(meta + 152)));
+    let count = 0;
+    for (let at = 2 * pageBytes; at < content.length; at += pageBytes) {
+      const hasHeader = content.readUInt32LE(at) === at / pageBytes;
+      if (hasHeader && content.readUInt32LE(at + 8) === last) count++;
+    }
+    return count;
+  }
+
+  /** Every page must be either in use or free, exactly once, and sampled records must be intact. */
   check(): void {
+    const { leaked, listedTwice } = verifyFile(this.#backend.path, "pages");
+    assert.deepEqual({ leaked, listedTwice }, { leaked: 0, listedTwice: 0 }, this.#name);
     const read = (main: number) => this.#backend.getRevision(main, 0);
     this.#checkSome(this.#content, read);
     for (const { view, content } of this.#views) {
@@ -93,6 +122,7 @@ class History {
   async close(): Promise<void> {
     for (const { view } of this.#views.splice(0)) view.close();
     await this.#backend.close();
+    verifyFile(this.#backend.path, "records");
   }
 
   #checkSome(content: Content, read: (main: number) => Uint8Array | undefined): void {
@@ -109,7 +139,7 @@ class History {
     fs.mkdirSync(path, { recursive: true });
     return LmdbBackend.open({
       directory: path,
-      // What the list of free pages is has nothing to do with the disk.
+      // Syncing does not affect the free list.
       isSynced: false,
       timers: new FakeTime(),
       onFailure: (error) => {
@@ -131,18 +161,41 @@ test("a store takes a large change right after a defragmentation", async () => {
   await history.close();
 });
 
-test("a store survives large changes, views and defragmentations", async () => {
-  const history = new History(1);
-  const { random } = history;
-  for (let round = 0; round < 40; round++) {
-    history.put(1 + random.below([3, 30, 300, 3000][random.below(4)]!));
-    if (random.below(3) === 0) history.deleteOld();
+test("a large value does not make a commit rewrite the free list of a fragmented store", async () => {
+  const history = new History(1000);
+  const count = 24_000;
+  history.put(count, 3000);
+  await history.flushed();
+  for (let start = 2; start < count; start += 200) {
+    history.fragment(start, start + 200);
     await history.flushed();
-    history.check();
-    if (random.below(6) === 0) history.openView();
-    if (random.below(4) === 0) history.closeView();
-    if (random.below(8) === 0) await history.defragment();
-    if (random.below(15) === 0) await history.reopen();
   }
+  // No run of free pages is long enough, so LMDB searches until it reaches its limit.
+  history.put(1, 1_000_000);
+  await history.flushed();
+  const pagesCount = history.lastCommitPagesCount();
+  assert.ok(pagesCount < 35, `the commit wrote ${pagesCount} pages`);
+  history.check();
   await history.close();
 });
+
+for (let seed = 1; seed <= Number(process.env.KVORUM_FREE_PAGE_SEEDS ?? 4); seed++) {
+  test(`every page is accounted for after commits, compactions and long readers (seed ${seed})`, async () => {
+    const history = new History(seed);
+    const { random } = history;
+    for (let round = 0; round < 60; round++) {
+      if (random.below(8) === 0) history.put(1 + random.below(6000), 2100 + random.below(1800));
+      else if (random.below(4) === 0) history.put(1 + random.below(5), 1 + random.below(300_000));
+      else history.put(1 + random.below([3, 30, 300, 3000][random.below(4)]!));
+      if (random.below(4) === 0) history.deleteOld();
+      if (random.below(10) === 0) history.fragment();
+      await history.flushed();
+      history.check();
+      if (random.below(6) === 0) history.openView();
+      if (random.below(4) === 0) history.closeView();
+      if (random.below(20) === 0) await history.defragment();
+      if (random.below(20) === 0) await history.reopen();
+    }
+    await history.close();
+  });
+}

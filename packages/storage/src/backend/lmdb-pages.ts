@@ -2,26 +2,23 @@
  * Finds records in the pages of an LMDB file without the engine, whose call for one record costs more
  * than its copy. For readers of very many records that lie together; what lies alone, or does not
  * look as it should, is left to the engine. Whoever takes a value from here checks it.
- *
- * ```
- * page     0 u64 its number | 18 u16 kind | 20 u16 twice the number of nodes | 24 u16 places of the nodes
- * node     0 u32 length of the value | 4 u16 flags | 6 u16 length of the key | 8 key, value
- *          in branches: 0 u48 page of the child | 6 u16 length of the key | 8 its first key
- * large values: 0 u64 page behind whose head they begin
- * ```
- * Places count from the end of the page's head; all integers are little-endian.
+ * See lmdb-format.ts for the layout.
  */
 
 import { closeSync, openSync, readSync } from "node:fs";
 import { EMPTY_BYTES } from "@kvorum/base";
 import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
 import { PAGES_BLOCK_BYTES, PAGES_BLOCKS, PAGES_BRANCHES } from "../limits.ts";
+import {
+  BRANCH_PAGE,
+  childPage,
+  LARGE_VALUE,
+  LEAF_PAGE,
+  NODE_HEADER_BYTES,
+  nodeOffset,
+  PAGE_HEADER_BYTES,
+} from "./lmdb-format.ts";
 
-const HEAD_BYTES = 24;
-const BRANCH = 0x01;
-const LEAF = 0x02;
-const NODE_HEAD_BYTES = 8;
-const LARGE_VALUE = 0x01;
 /** Where records lie scattered, as many are left to the engine without a look. */
 const MOST_PASSES = 64;
 
@@ -138,9 +135,9 @@ export class LmdbPages {
 
   #take(node: number): boolean {
     this.#node = node;
-    const at = placeOf(this.#leaf, this.#leafStart, node);
+    const at = nodeOffset(this.#leaf, this.#leafStart, node);
     const length = readUint32(this.#leaf, at);
-    const start = at + NODE_HEAD_BYTES + readUint16(this.#leaf, at + 6);
+    const start = at + NODE_HEADER_BYTES + readUint16(this.#leaf, at + 6);
     if ((readUint16(this.#leaf, at + 4) & LARGE_VALUE) === 0) {
       this.bytes = this.#leaf;
       this.start = start;
@@ -149,7 +146,7 @@ export class LmdbPages {
       const block = this.#blockOf(page);
       if (block === null) return false;
       this.bytes = block;
-      this.start = this.#placeIn(page) + HEAD_BYTES;
+      this.start = this.#placeIn(page) + PAGE_HEADER_BYTES;
     }
     this.end = this.start + length;
     return this.end <= this.bytes.length;
@@ -161,7 +158,7 @@ export class LmdbPages {
     this.#branchNodes = 0;
     for (let depth = this.#depth; depth > 1; depth--) {
       const branch = this.#branchOf(page);
-      if (!isPage(branch, 0, page, BRANCH)) return false;
+      if (!isPage(branch, 0, page, BRANCH_PAGE)) return false;
       this.#branch = branch;
       this.#branchNodes = readUint16(branch, 20) >>> 1;
       // The first child has all keys before those of the second.
@@ -182,7 +179,7 @@ export class LmdbPages {
     this.#nodesCount = 0;
     const block = this.#blockOf(page);
     const start = this.#placeIn(page);
-    if (block === null || !isPage(block, start, page, LEAF)) return false;
+    if (block === null || !isPage(block, start, page, LEAF_PAGE)) return false;
     this.#leaf = block;
     this.#leafStart = start;
     this.#nodesCount = readUint16(block, start + 20) >>> 1;
@@ -228,29 +225,23 @@ function isPage(bytes: Uint8Array, start: number, page: number, kind: number): b
 }
 
 function childOf(branch: Uint8Array, node: number): number {
-  const at = placeOf(branch, 0, node);
-  return readUint16(branch, at + 4) * 0x1_0000_0000 + readUint32(branch, at);
-}
-
-/** Where a node begins. */
-function placeOf(bytes: Uint8Array, start: number, node: number): number {
-  return start + HEAD_BYTES + readUint16(bytes, start + HEAD_BYTES + 2 * node);
+  return childPage(branch, nodeOffset(branch, 0, node));
 }
 
 /** From behind, where neighbours differ. */
 function hasKey(bytes: Uint8Array, start: number, node: number, key: Uint8Array): boolean {
-  const at = placeOf(bytes, start, node);
+  const at = nodeOffset(bytes, start, node);
   let i = readUint16(bytes, at + 6);
   if (i !== key.length) return false;
-  while (i > 0 && bytes[at + NODE_HEAD_BYTES + i - 1] === key[i - 1]) i--;
+  while (i > 0 && bytes[at + NODE_HEADER_BYTES + i - 1] === key[i - 1]) i--;
   return i === 0;
 }
 
 /** The order of a node's key and `key`. Bytes that are not there make it NaN, which is no order. */
 function compareAt(bytes: Uint8Array, start: number, node: number, key: Uint8Array): number {
-  const at = placeOf(bytes, start, node);
+  const at = nodeOffset(bytes, start, node);
   const length = readUint16(bytes, at + 6);
-  const keyStart = at + NODE_HEAD_BYTES;
+  const keyStart = at + NODE_HEADER_BYTES;
   for (let i = 0; i < length && i < key.length; i++) {
     const difference = bytes[keyStart + i]! - key[i]!;
     if (difference !== 0) return difference;

@@ -11,5 +11,8 @@ test("prepare() removes what an interrupted copy left, and nobody's backup", () 
   for (const name of [...own, ...others]) fileSystem.open(`/snap/${name}`, "create").close();
   fileSystem.makeDirectory("/snap/kvorum.mdb.old");
   new LmdbStoreFiles(fileSystem, "/snap/kvorum.mdb").prepare();
-  assert.deepEqual(fileSystem.list("/snap"), [...others, "kvorum.mdb.old"].sort());
+  assert.deepEqual(
+    fileSystem.list("/snap"),
+    [...others, "kvorum.mdb.old", "kvorum.mdb.open"].sort(),
+  );
 });

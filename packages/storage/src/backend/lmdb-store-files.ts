@@ -1,17 +1,22 @@
 /**
- * The files of a store in member/snap, whatever they hold: `kvorum.mdb` and its lock file
- * `kvorum.mdb-lock`; `kvorum.mdb.<n>.tmp` for a compacting copy; `kvorum.mdb.suspect`, which makes
- * the next start write the whole store again, since a failed sync may leave pages in the cache that
- * never reached the disk. A Go member's `db` is never touched.
+ * The files of a store in member/snap. A Go member's `db` is never touched.
+ *
+ * - `kvorum.mdb` and `kvorum.mdb-lock`: LMDB's data and its table of readers.
+ * - `kvorum.mdb.<n>.tmp`: a compacting copy in progress.
+ * - `kvorum.mdb.open`: exists until the store is closed cleanly. A corrupt page can kill the process
+ *   without a message, so a startup that finds this file verifies every page first.
+ * - `kvorum.mdb.suspect`: makes the next startup rewrite the store, because a failed sync may leave
+ *   pages in the cache that never reached the disk.
  */
 
 import { basename, dirname, join } from "node:path";
 import type { FileSystem } from "../file-system.ts";
 import { writeAgain } from "./engine-failure.ts";
-import { checkLmdbFile, checkLmdbFileToRead } from "./lmdb-file.ts";
+import { checkLmdbFile } from "./lmdb-file.ts";
 
 export const LMDB_FILE = "kvorum.mdb";
 const LOCK_SUFFIX = "-lock";
+const OPEN_SUFFIX = ".open";
 const SUSPECT_SUFFIX = ".suspect";
 const COPY_SUFFIX = ".tmp";
 
@@ -29,14 +34,19 @@ export class LmdbStoreFiles {
   }
 
   /**
-   * Before a member opens its store: removes what an interrupted copy left, and mends what a failed
-   * sync may have left.
+   * Prepares the store for opening: verifies it, removes interrupted copies, and rewrites it after a
+   * failed sync. Changes nothing if the store is corrupt.
    * @throws StorageError; CorruptionError
    */
   prepare(): void {
     const { path, fileSystem } = this;
+    const wasLeftOpen = fileSystem.status(path + OPEN_SUFFIX) !== null;
+    // LMDB initializes a missing or empty file.
+    if ((fileSystem.status(path)?.sizeBytes ?? 0) > 0) {
+      checkLmdbFile(fileSystem, path, wasLeftOpen ? "pages" : "directory");
+    }
     const directory = dirname(path);
-    // No others: somebody may keep a copy of the store as `kvorum.mdb.bak`.
+    // Remove nothing else: an operator may keep a copy as `kvorum.mdb.bak`.
     const leftovers = [COPY_SUFFIX, COPY_SUFFIX + LOCK_SUFFIX];
     for (const name of fileSystem.list(directory)) {
       const isLeftover =
@@ -47,22 +57,22 @@ export class LmdbStoreFiles {
       writeAgain(fileSystem, path);
       fileSystem.remove(path + SUSPECT_SUFFIX);
     }
-    this.check();
+    // Not synced: it only has to outlive the process.
+    if (!wasLeftOpen) fileSystem.open(path + OPEN_SUFFIX, "create").close();
   }
 
-  /** @throws CorruptionError where the engine could not stand the file; StorageError */
-  check(): void {
-    const check = this.#isOwner ? checkLmdbFile : checkLmdbFileToRead;
-    check(this.fileSystem, this.path);
+  /** Records a clean shutdown. */
+  markClosed(): void {
+    if (this.#isOwner) this.fileSystem.remove(this.path + OPEN_SUFFIX);
   }
 
-  /** Has the next start write the store again. */
+  /** Makes the next startup rewrite the store. */
   suspect(): void {
     if (!this.#isOwner) return;
     try {
       this.fileSystem.open(this.path + SUSPECT_SUFFIX, "create").close();
     } catch {
-      // Exists already, or the disk takes nothing: then the next start fails on its own.
+      // Either it exists, or the disk rejects writes and the next startup fails anyway.
     }
   }
 

@@ -5,7 +5,7 @@
 
 import type { OpenFile } from "../file-system.ts";
 import type { BackendView, LentFile } from "./backend-port.ts";
-import { engineFailure } from "./engine-failure.ts";
+import { engineFailure, openFailure } from "./engine-failure.ts";
 import { LmdbEngine } from "./lmdb-engine.ts";
 import type { LmdbLifetime } from "./lmdb-lifetime.ts";
 import { LmdbRecords } from "./lmdb-records.ts";
@@ -23,6 +23,7 @@ export class OpenLmdbStore {
   readonly isSynced: boolean;
   /** Of the file that has the store's name. */
   records: LmdbRecords;
+  readonly #expectedBytes: number | undefined;
   #sizes: StoreSizes | null = null;
   #lentCount = 0;
   /** Who waits to give the name to another file. */
@@ -30,11 +31,17 @@ export class OpenLmdbStore {
 
   constructor(
     engine: LmdbEngine,
-    options: { files: LmdbStoreFiles; lifetime: LmdbLifetime; isSynced: boolean },
+    options: {
+      files: LmdbStoreFiles;
+      lifetime: LmdbLifetime;
+      isSynced: boolean;
+      expectedBytes: number | undefined;
+    },
   ) {
     this.files = options.files;
     this.lifetime = options.lifetime;
     this.isSynced = options.isSynced;
+    this.#expectedBytes = options.expectedBytes;
     this.records = new LmdbRecords(engine, options.files.path);
   }
 
@@ -85,7 +92,12 @@ export class OpenLmdbStore {
 
   /** Opens another file, which may take the place of this one. */
   openOther(path: string): LmdbEngine {
-    return new LmdbEngine({ path, isSynced: this.isSynced });
+    const expectedBytes = this.#expectedBytes;
+    try {
+      return new LmdbEngine({ path, isSynced: this.isSynced, expectedBytes });
+    } catch (error) {
+      throw openFailure(path, error, expectedBytes);
+    }
   }
 
   /** For `switchTo`, before another file takes the name. */

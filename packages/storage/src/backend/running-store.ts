@@ -5,9 +5,9 @@
 
 import type { FileSystem } from "../file-system.ts";
 import { readUint64 } from "./buckets.ts";
-import { engineFailure } from "./engine-failure.ts";
+import { engineFailure, openFailure } from "./engine-failure.ts";
 import { LmdbEngine } from "./lmdb-engine.ts";
-import { checkLmdbFileToRead } from "./lmdb-file.ts";
+import { checkLmdbFile } from "./lmdb-file.ts";
 import { metaKeys } from "./meta-keys.ts";
 
 export class RunningStore {
@@ -16,11 +16,11 @@ export class RunningStore {
 
   /** @throws StorageError `engine-failed`; CorruptionError */
   static open({ fileSystem, path }: { fileSystem: FileSystem; path: string }): RunningStore {
-    checkLmdbFileToRead(fileSystem, path);
+    checkLmdbFile(fileSystem, path, "directory");
     try {
       return new RunningStore(path, new LmdbEngine({ path, readOnly: true }));
     } catch (error) {
-      throw engineFailure("open", path, error);
+      throw openFailure(path, error);
     }
   }
 

@@ -139,3 +139,25 @@ test("copies.take() refuses what is no store, and what was cut", async () => {
   fs.writeFileSync(path, "");
   await assert.rejects(copies.take({ path, directory }), CorruptionError);
 });
+
+test("a corrupt record is found by the sender of a copy and by its receiver", async () => {
+  const directory = freshDirectory();
+  const path = join(directory, "copy");
+  let backend = openAt(directory);
+  for (let main = 2; main < 2000; main++) put(backend, main);
+  await copyTo(backend, path);
+  await backend.close();
+  const store = join(directory, "kvorum.mdb");
+  for (const file of [store, path]) {
+    const content = fs.readFileSync(file, "latin1").replaceAll("value 1234", "value 1235");
+    fs.writeFileSync(file, content, "latin1");
+  }
+  const received = fs.readFileSync(path);
+  const message = /does not match its checksum/;
+  await assert.rejects(copies.take({ path, directory }), { file: path, message });
+  assert.ok(fs.readFileSync(path).equals(received));
+  backend = openAt(directory);
+  await assert.rejects(copies.open(backend, `${path}.tmp`), { file: store, message });
+  assert.ok(!fs.existsSync(`${path}.tmp`));
+  await backend.close();
+});

@@ -10,13 +10,15 @@ import { assert, CorruptionError, type Timers } from "@kvorum/base";
 import type { Amendment, Backend, BuiltStore, StoreCopy } from "../backend/backend-port.ts";
 import { readUint64 } from "../backend/buckets.ts";
 import type { CommitThread } from "../backend/commit-parts.ts";
+import { openFailure } from "../backend/engine-failure.ts";
 import { LmdbBackend } from "../backend/lmdb-backend.ts";
 import { LmdbEngine } from "../backend/lmdb-engine.ts";
-import { checkLmdbFile } from "../backend/lmdb-file.ts";
+import type { ReadableFile } from "../backend/lmdb-format.ts";
 import { LMDB_FILE } from "../backend/lmdb-store-files.ts";
+import { verifyLmdbFile } from "../backend/lmdb-verifier.ts";
 import { metaKeys } from "../backend/meta-keys.ts";
 import type { FileSystem } from "../file-system.ts";
-import { buildStore } from "./exchange.ts";
+import { buildStore, giveWay } from "./exchange.ts";
 
 export interface BackendEngine {
   /** Opens the store in the directory member/snap, or makes an empty one. */
@@ -45,16 +47,17 @@ export interface StoreCopies {
   /** Names the format, machine included. */
   readonly format: string;
   /**
-   * Commits, and opens the content of the backend, which must be of this engine, as one file. Where
-   * it cannot be read from the store's own file, it is written to `path`. Rejects with a
-   * StorageError and leaves no file.
+   * Commits, and opens the content of `backend`, which must be of this engine, as one file. Writes
+   * it to `path` unless the store's own file can be read. Verifies every page and record, so that
+   * corruption does not spread. Rejects with a StorageError, a CorruptionError or the signal's
+   * reason, and leaves no file then.
    */
-  open(backend: Backend, path: string): Promise<StoreCopy>;
+  open(backend: Backend, path: string, signal?: AbortSignal): Promise<StoreCopy>;
   /**
-   * Takes a copy at `path` as a built store: `install` and `discard` move and remove the file
-   * itself. Rejects with a CorruptionError where it is none.
+   * Verifies the copy at `path` in the same way and returns it as a built store: `install` and
+   * `discard` move and remove the file itself. Rejects with a CorruptionError or the signal's reason.
    */
-  take(options: { path: string; directory: string }): Promise<BuiltStore>;
+  take(options: { path: string; directory: string; signal?: AbortSignal }): Promise<BuiltStore>;
 }
 
 const INDEX_BYTES = 8;
@@ -64,34 +67,51 @@ const LMDB_COPY_FORMAT = `lmdb-1-${endianness()}64`;
 
 /**
  * The engine of members on disk.
- * @param ports.isSynced - false: commits are not synced, and nothing survives a power cut.
+ * @param ports.isSynced - false: commits are not synced, and nothing survives a power failure.
+ * @param ports.expectedBytes - see LmdbBackendOptions
  * @param ports.openCommitThread - see LmdbBackendOptions
  */
 export function lmdbEngine(ports: {
   fileSystem: FileSystem;
   timers: Timers;
   isSynced?: boolean;
+  expectedBytes?: number;
   openCommitThread?: () => CommitThread;
 }): BackendEngine {
   return {
     open: ({ directory, onFailure }) => LmdbBackend.open({ ...ports, directory, onFailure }),
     build: (options) => buildStore({ ...ports, ...options }),
-    copies: lmdbCopies(ports.fileSystem),
+    copies: lmdbCopies(ports.fileSystem, ports.timers),
   };
 }
 
-function lmdbCopies(fileSystem: FileSystem): StoreCopies {
+function lmdbCopies(fileSystem: FileSystem, timers: Timers): StoreCopies {
+  const verify = async (file: ReadableFile, signal: AbortSignal | undefined): Promise<void> => {
+    for (const _slice of verifyLmdbFile(file, "records")) await giveWay({ timers, signal });
+  };
   return {
     format: LMDB_COPY_FORMAT,
-    open: (backend, path) => {
+    open: async (backend, path, signal) => {
       assert(backend instanceof LmdbBackend, "the backend is of another engine");
-      return backend.copy(path);
-    },
-    take: async ({ path, directory }) => {
-      if ((fileSystem.status(path)?.sizeBytes ?? 0) === 0) {
-        throw new CorruptionError("the copy of a store is empty", { file: path, offset: 0 });
+      const copy = await backend.copy(path);
+      try {
+        // Corruption is reported for the store: a temporary copy is deleted below.
+        const { sizeBytes, read } = copy;
+        await verify({ path: backend.path, sizeBytes: () => sizeBytes, read }, signal);
+        return copy;
+      } catch (error) {
+        copy.view.close();
+        copy.close();
+        throw error;
       }
-      checkLmdbFile(fileSystem, path);
+    },
+    take: async ({ path, directory, signal }) => {
+      const file = fileSystem.open(path, "read");
+      try {
+        await verify(file, signal);
+      } finally {
+        file.close();
+      }
       const appliedIndex = await appliedIndexOf(path);
       fileSystem.remove(path + LOCK_SUFFIX);
       return {
@@ -113,13 +133,9 @@ function lmdbCopies(fileSystem: FileSystem): StoreCopies {
 async function appliedIndexOf(path: string): Promise<number> {
   let engine: LmdbEngine;
   try {
-    engine = new LmdbEngine({ path });
+    engine = new LmdbEngine({ path, readOnly: true });
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    throw new CorruptionError(`the copy of a store cannot be opened: ${reason}`, {
-      file: path,
-      offset: -1,
-    });
+    throw openFailure(path, error);
   }
   try {
     const index = engine.get("meta", metaKeys.consistentIndex, null);

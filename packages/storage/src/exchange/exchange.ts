@@ -191,6 +191,8 @@ async function fill(
     directory,
     fileSystem,
     timers,
+    // Records take up to twice as much space as in bbolt, which packs large values.
+    expectedBytes: 2 * reader.meta.highWaterMark * reader.meta.pageBytes,
     onFailure: () => {},
   });
   try {
@@ -363,7 +365,7 @@ function durable(backend: Backend): Promise<void> {
 }
 
 /** Rejects with the signal's reason if it was aborted by the time that the work may go on. */
-async function giveWay(options: {
+export async function giveWay(options: {
   readonly timers: Timers;
   readonly signal?: AbortSignal | undefined;
 }): Promise<void> {

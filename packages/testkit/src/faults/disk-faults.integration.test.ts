@@ -85,12 +85,8 @@ test("a failed write or sync ends the member and loses nothing acknowledged", {
       const tookMs = endedMs - injected.returnedMs;
       assert.ok(tookMs <= stretched(END_LIMIT_MS), `the process went on for ${tookMs} ms`);
       const path = join(member.dataDirectory, fault.file);
-      if (exit.signal === "SIGABRT" && fault.calls === STORE_WRITES) {
-        assertLmdbAborted(member.output, causes[fault.error]);
-      } else {
-        assert.deepEqual(exit, { code: 1, signal: null }, member.output.slice(-2000));
-        assertReported(member.output, path, causes[fault.error]);
-      }
+      assert.deepEqual(exit, { code: 1, signal: null }, member.output.slice(-2000));
+      assertReported(member.output, path, causes[fault.error]);
       noAcknowledgementAfter(t, load, injected);
 
       await member.start();
@@ -261,15 +257,6 @@ function assertReported(output: string, path: string, cause: RegExp): void {
   const error = String(fatalLine(output).error);
   assert.ok(error.includes(path), `the log names no file: ${error}`);
   assert.match(error, cause);
-}
-
-/**
- * lmdb 3.5.6 words a failed page write in a buffer that is too short for it, and glibc ends the
- * process when it notices: sooner than the member would have, but before its own log line.
- */
-function assertLmdbAborted(output: string, cause: RegExp): void {
-  const said = output.split("\n").find((line) => line.includes("Write error: ")) ?? "";
-  assert.match(said, cause, output.slice(-2000));
 }
 
 /** How late this process's own timers were, at worst. */

@@ -1,0 +1,101 @@
+/**
+ * The on-disk format of an LMDB file, for code that reads it without LMDB. All integers are
+ * little-endian. The page size is that of the host that created the file.
+ *
+ * ```
+ * page      0 u64 page number | 8 u64 transaction id | 18 u16 kind | 20 u16 twice the node count
+ *           22 u16 offset of the lowest node | 24 u16[] node offsets, counted from byte 24
+ * overflow  like a page up to byte 20 | 20 u32 page count | 24 the value
+ * meta      like a page up to byte 24 | 24 u32 magic | 28 u32 version | 48 tree: free list
+ *           96 tree: directory of buckets | 144 u64 last page | 152 u64 transaction id
+ * tree      0 u32 page size (free list only) | 4 u16 flags | 6 u16 depth | 32 u64 record count
+ *           40 u64 root page
+ * leaf node    0 u32 value length | 4 u16 flags | 6 u16 key length | 8 key, then value
+ *              a large value is replaced by: 0 u64 overflow page | 8 u64 transaction id | 16 u64 page count
+ * branch node  0 u48 child page | 6 u16 key length | 8 lowest key of the child
+ * ```
+ */
+
+import { CorruptionError } from "@kvorum/base";
+import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
+import type { OpenFile } from "../file-system.ts";
+
+export const PAGE_HEADER_BYTES = 24;
+export const NODE_HEADER_BYTES = 8;
+export const TREE_BYTES = 48;
+
+/** Page kinds. */
+export const BRANCH_PAGE = 0x01;
+export const LEAF_PAGE = 0x02;
+export const OVERFLOW_PAGE = 0x04;
+const META_PAGE = 0x08;
+
+/** Flags of a leaf node. */
+export const LARGE_VALUE = 0x01;
+export const SUBTREE = 0x02;
+
+/** Offsets of the two trees in a meta page. */
+export const FREE_LIST_OFFSET = 48;
+export const DIRECTORY_OFFSET = 96;
+
+const META_BYTES = 160;
+const MAGIC = 0xbeefc0de;
+const VERSION = 2;
+
+/** The parts of an open file that reading needs. */
+export type ReadableFile = Pick<OpenFile, "path" | "sizeBytes" | "read">;
+
+/** The meta page of the last commit. */
+export interface LmdbMeta {
+  readonly page: Uint8Array;
+  readonly offset: number;
+  readonly pageBytes: number;
+  /** Allocated pages. Free pages at the end may never have been written, so the file can be shorter. */
+  readonly pagesCount: number;
+  readonly transactionId: number;
+}
+
+/** @throws CorruptionError if either meta page is invalid; StorageError */
+export function readMeta(file: ReadableFile): LmdbMeta {
+  const transactionIdAt = (offset: number): number => {
+    const page = file.read(offset, META_BYTES);
+    const isMeta =
+      page.length === META_BYTES &&
+      (readUint16(page, 18) & META_PAGE) !== 0 &&
+      readUint32(page, 24) === MAGIC &&
+      (readUint32(page, 28) & 0xffff) === VERSION;
+    if (!isMeta) throw storeCorruption(file.path, "not a meta page", offset);
+    return readUint64(page, 152);
+  };
+  const firstId = transactionIdAt(0);
+  const pageBytes = readUint32(file.read(FREE_LIST_OFFSET, 4), 0);
+  if ((pageBytes & (pageBytes - 1)) !== 0 || pageBytes < 512 || pageBytes > 65_536) {
+    throw storeCorruption(file.path, `page size ${pageBytes}`, FREE_LIST_OFFSET);
+  }
+  const secondId = transactionIdAt(pageBytes);
+  const offset = secondId > firstId ? pageBytes : 0;
+  const page = file.read(offset, pageBytes);
+  const transactionId = readUint64(page, 152);
+  const pagesCount = readUint64(page, 144) + 1;
+  // Commits alternate between the two pages, and LMDB relies on that to find the last one.
+  const isInItsPage = firstId === secondId || transactionId % 2 === offset / pageBytes;
+  if (!isInItsPage || readUint32(page, FREE_LIST_OFFSET) !== pageBytes) {
+    throw storeCorruption(file.path, "the meta pages do not match", offset);
+  }
+  return { page, offset, pageBytes, pagesCount, transactionId };
+}
+
+/** Offset of a node in `bytes`, given the offset of its page. */
+export function nodeOffset(bytes: Uint8Array, pageStart: number, node: number): number {
+  const nodes = pageStart + PAGE_HEADER_BYTES;
+  return nodes + readUint16(bytes, nodes + 2 * node);
+}
+
+/** The page that the branch node at offset `at` points to. */
+export function childPage(bytes: Uint8Array, at: number): number {
+  return readUint16(bytes, at + 4) * 0x1_0000_0000 + readUint32(bytes, at);
+}
+
+export function storeCorruption(file: string, what: string, offset: number): CorruptionError {
+  return new CorruptionError(`the store is corrupt: ${what}`, { file, offset });
+}

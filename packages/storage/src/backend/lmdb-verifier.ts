@@ -1,0 +1,364 @@
+/**
+ * Verifies the last commit of an LMDB file with ordinary reads. LMDB trusts the pages that it maps: a
+ * corrupt one kills the process with SIGBUS, SIGSEGV or a failed assertion, or makes a commit
+ * overwrite live data. A file that passes here can do none of that.
+ *
+ * The commit must not be overwritten during verification: either nothing writes to the file, or a
+ * read transaction pins the commit.
+ */
+
+import type { CorruptionError } from "@kvorum/base";
+import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
+import { VERIFY_READ_AHEAD_BYTES, VERIFY_SLICE_BYTES } from "../limits.ts";
+import { type BucketName, bucketNames } from "./buckets.ts";
+import {
+  BRANCH_PAGE,
+  childPage,
+  DIRECTORY_OFFSET,
+  FREE_LIST_OFFSET,
+  LARGE_VALUE,
+  LEAF_PAGE,
+  type LmdbMeta,
+  NODE_HEADER_BYTES,
+  nodeOffset,
+  OVERFLOW_PAGE,
+  PAGE_HEADER_BYTES,
+  type ReadableFile,
+  readMeta,
+  SUBTREE,
+  storeCorruption,
+  TREE_BYTES,
+} from "./lmdb-format.ts";
+import { checkedContent, isLongKey, unwrapLongKey } from "./stored-value.ts";
+
+/**
+ * How much to verify. Each level includes the previous one.
+ * - `directory`: the meta pages and the directory of buckets. Takes constant time.
+ * - `pages`: every page in use, the order of keys and the free list.
+ * - `records`: the checksum of every record.
+ */
+export type VerificationLevel = "directory" | "pages" | "records";
+
+/** What the pages of a file are used for. Meaningless at level `directory`. */
+export interface PageAccounts {
+  readonly used: number;
+  readonly free: number;
+  /** Neither used nor free. No data is lost, but LMDB cannot compact such a file. */
+  readonly leaked: number;
+  /** Extra entries of the free list for a page that it already lists. Also prevents compaction. */
+  readonly listedTwice: number;
+}
+
+/**
+ * Yields after about every millisecond of work. Never writes to the file.
+ * @throws CorruptionError with file and offset; StorageError
+ */
+export function* verifyLmdbFile(
+  file: ReadableFile,
+  level: VerificationLevel,
+): Generator<void, PageAccounts> {
+  return yield* new Verifier(file, level).run();
+}
+
+const USED = 1;
+const FREE = 2;
+const MAX_DEPTH = 32;
+const OVERFLOW_REFERENCE_BYTES = 24;
+/** The flags of a tree that select its key order and duplicate handling, and the free list's value. */
+const TREE_FLAGS = 0x7e;
+const INTEGER_KEYS = 0x08;
+
+/** The state of the walk through one tree. */
+interface Tree {
+  readonly name: string;
+  /** The flags that a leaf node may have. */
+  readonly nodeFlags: number;
+  readonly hasIntegerKeys: boolean;
+  /** Null: values are not read. `offset` is that of the record's page. */
+  readonly visit: ((key: Uint8Array, value: Uint8Array, offset: number) => void) | null;
+  recordsCount: number;
+  /** The previous key in tree order, as a range of `previous`. */
+  previous: Uint8Array | null;
+  previousStart: number;
+  previousEnd: number;
+  /** The previous key came from a branch, so the next one may equal it. */
+  isAfterBranchKey: boolean;
+}
+
+class Verifier {
+  readonly #file: ReadableFile;
+  readonly #level: VerificationLevel;
+  readonly #meta: LmdbMeta;
+  readonly #sizeBytes: number;
+  /** USED, FREE or 0 for each page. */
+  readonly #states: Uint8Array;
+  #used = 0;
+  #free = 0;
+  #listedTwice = 0;
+  /** The bytes that were read last, and their offset in the file. */
+  #window: Uint8Array = new Uint8Array(0);
+  #windowOffset = 0;
+  #bytesSinceYield = 0;
+
+  constructor(file: ReadableFile, level: VerificationLevel) {
+    this.#file = file;
+    this.#level = level;
+    this.#meta = readMeta(file);
+    // A commit writes its meta page last, so the size must be read after it.
+    this.#sizeBytes = file.sizeBytes();
+    const allocatedBytes = this.#meta.pagesCount * this.#meta.pageBytes;
+    // Unwritten free pages at the end explain a small difference only.
+    if (allocatedBytes > 2 * this.#sizeBytes + (1 << 20)) throw this.#truncated(allocatedBytes);
+    this.#states = new Uint8Array(this.#meta.pagesCount);
+  }
+
+  *run(): Generator<void, PageAccounts> {
+    const { page, offset, pagesCount } = this.#meta;
+    this.#claim(0, 2, offset);
+    const buckets = yield* this.#readDirectory();
+    if (this.#level !== "directory") {
+      for (const [bucket, { record, offset: recordOffset }] of buckets) {
+        const visit = this.#level === "records" ? this.#checksumVisitor(bucket) : null;
+        yield* this.#walkTree(record, recordOffset, newTree(`bucket ${bucket}`, { visit }));
+      }
+      const visit: Tree["visit"] = (_key, list, at) => this.#markFree(list, at);
+      const freeList = newTree("the free list", { visit, hasIntegerKeys: true });
+      yield* this.#walkTree(page.subarray(FREE_LIST_OFFSET), offset, freeList);
+    }
+    const leaked = pagesCount - this.#used - this.#free;
+    return { used: this.#used, free: this.#free, leaked, listedTwice: this.#listedTwice };
+  }
+
+  /** The tree record of each bucket. LMDB would silently recreate a missing bucket, empty. */
+  *#readDirectory(): Generator<void, Map<BucketName, { record: Uint8Array; offset: number }>> {
+    const { page, offset: metaOffset } = this.#meta;
+    const buckets = new Map<BucketName, { record: Uint8Array; offset: number }>();
+    const visit: Tree["visit"] = (key, record, offset) => {
+      const name = Buffer.from(key).toString("latin1");
+      const bucket = bucketNames.find((known) => `${known}\0` === name);
+      if (bucket === undefined || record.length !== TREE_BYTES) {
+        throw this.#corrupt(`unknown bucket ${JSON.stringify(name)}`, offset);
+      }
+      buckets.set(bucket, { record, offset });
+    };
+    const directory = newTree("the directory of buckets", { visit, nodeFlags: SUBTREE });
+    yield* this.#walkTree(page.subarray(DIRECTORY_OFFSET), metaOffset, directory);
+    // The first commit of a new file creates all buckets.
+    const isNew = buckets.size === 0 && this.#meta.pagesCount === 2;
+    const missing = bucketNames.find((bucket) => !buckets.has(bucket));
+    if (!isNew && missing !== undefined) {
+      throw this.#corrupt(`bucket ${missing} is missing`, metaOffset);
+    }
+    return buckets;
+  }
+
+  #checksumVisitor(bucket: BucketName): Tree["visit"] {
+    return (key, stored) => {
+      const wholeKey = isLongKey(key) ? unwrapLongKey(stored).key : key;
+      checkedContent(this.#file.path, bucket, wholeKey, stored);
+    };
+  }
+
+  /** @param offset - of the page that holds `record` */
+  *#walkTree(record: Uint8Array, offset: number, tree: Tree): Generator<void, void> {
+    const depth = readUint16(record, 6);
+    const hasRoot = !record.subarray(40, TREE_BYTES).every((byte) => byte === 0xff);
+    const flags = readUint16(record, 4) & TREE_FLAGS;
+    const expectedFlags = tree.hasIntegerKeys ? INTEGER_KEYS : 0;
+    if (depth > MAX_DEPTH || hasRoot !== depth > 0 || flags !== expectedFlags) {
+      throw this.#corrupt(`invalid root of ${tree.name}`, offset);
+    }
+    if (hasRoot) yield* this.#walkPage(readUint64(record, 40), { tree, depth, parent: offset });
+    const expected = readUint64(record, 32);
+    if (tree.recordsCount !== expected) {
+      const what = `${tree.name} has ${tree.recordsCount} records instead of ${expected}`;
+      throw this.#corrupt(what, offset);
+    }
+  }
+
+  *#walkPage(
+    number: number,
+    { tree, depth, parent }: { tree: Tree; depth: number; parent: number },
+  ): Generator<void, void> {
+    const { pageBytes } = this.#meta;
+    const offset = number * pageBytes;
+    const isLeaf = depth === 1;
+    this.#claim(number, 1, parent);
+    const page = this.#readPage(number, isLeaf ? LEAF_PAGE : BRANCH_PAGE, pageBytes);
+    const lower = readUint16(page, 20);
+    const nodesStart = PAGE_HEADER_BYTES + readUint16(page, 22);
+    const isValid = lower > 0 && lower % 2 === 0 && nodesStart % 2 === 0;
+    if (!isValid || PAGE_HEADER_BYTES + lower > nodesStart || nodesStart > pageBytes) {
+      throw this.#corrupt(`invalid header in page ${number} of ${tree.name}`, offset);
+    }
+    for (let node = 0; node < lower / 2; node++) {
+      const at = nodeOffset(page, 0, node);
+      const keyStart = at + NODE_HEADER_BYTES;
+      if (at < nodesStart || keyStart > pageBytes) throw this.#invalidNode(tree, offset, node);
+      const keyEnd = keyStart + readUint16(page, at + 6);
+      if (keyEnd > pageBytes) throw this.#invalidNode(tree, offset, node);
+      // The first key of a branch is never compared.
+      if (isLeaf || node > 0) {
+        if (!advanceKey(tree, page, keyStart, keyEnd)) {
+          throw this.#corrupt(`keys are out of order in page ${number} of ${tree.name}`, offset);
+        }
+        tree.isAfterBranchKey = !isLeaf;
+      }
+      if (!isLeaf) {
+        yield* this.#walkPage(childPage(page, at), { tree, depth: depth - 1, parent: offset });
+      } else if (!this.#checkRecord(tree, page, at, offset)) {
+        throw this.#invalidNode(tree, offset, node);
+      }
+      if (this.#bytesSinceYield >= VERIFY_SLICE_BYTES) {
+        this.#bytesSinceYield = 0;
+        yield;
+      }
+    }
+  }
+
+  /** Checks and visits the leaf node at `at`. Returns false if it is malformed. */
+  #checkRecord(tree: Tree, page: Uint8Array, at: number, offset: number): boolean {
+    const length = readUint32(page, at);
+    const flags = readUint16(page, at + 4);
+    const start = at + NODE_HEADER_BYTES + readUint16(page, at + 6);
+    const isLarge = (flags & LARGE_VALUE) !== 0;
+    const end = start + (isLarge ? OVERFLOW_REFERENCE_BYTES : length);
+    if ((flags & ~LARGE_VALUE) !== tree.nodeFlags || end > page.length) return false;
+    tree.recordsCount++;
+    let value: Uint8Array | null = null;
+    if (isLarge) {
+      const number = readUint64(page, start);
+      const count = readUint64(page, start + 16);
+      const fits = PAGE_HEADER_BYTES + length <= count * this.#meta.pageBytes;
+      if (!fits || readUint64(page, start + 8) > this.#meta.transactionId) return false;
+      this.#claim(number, count, offset);
+      const readBytes = PAGE_HEADER_BYTES + (tree.visit === null ? 0 : length);
+      const overflow = this.#readPage(number, OVERFLOW_PAGE, readBytes);
+      if (readUint32(overflow, 20) !== count) return false;
+      value = overflow.subarray(PAGE_HEADER_BYTES);
+    }
+    tree.visit?.(
+      page.subarray(at + NODE_HEADER_BYTES, start),
+      value ?? page.subarray(start, end),
+      offset,
+    );
+    return true;
+  }
+
+  /**
+   * A record of the free list is a count followed by that many signed 64-bit entries: a page, 0 for
+   * an unused entry, or the negated length of a run that starts at the page in the next entry.
+   */
+  #markFree(list: Uint8Array, offset: number): void {
+    const entries = new DataView(list.buffer, list.byteOffset, list.length);
+    const entry = (i: number): number => {
+      if (8 * i + 8 > list.length) throw this.#corrupt("invalid record in the free list", offset);
+      return entries.getInt32(8 * i + 4, true) * 0x1_0000_0000 + entries.getUint32(8 * i, true);
+    };
+    for (let i = 1, last = entry(0); i <= last; i++) {
+      const value = entry(i);
+      if (value === 0) continue;
+      const first = value < 0 ? entry(++i) : value;
+      for (let page = first; page < first + Math.max(1, -value); page++) {
+        const state = this.#states[page];
+        if (state === FREE) this.#listedTwice++;
+        else if (state === 0) this.#free++;
+        else throw this.#corrupt(`page ${page} is listed as free but is not`, offset);
+        this.#states[page] = FREE;
+      }
+    }
+  }
+
+  /** Marks `count` pages as used. `parent` is the offset of the page that refers to them. */
+  #claim(first: number, count: number, parent: number): void {
+    if (first + count > this.#states.length) {
+      throw this.#corrupt(`reference to page ${first}, which is not allocated`, parent);
+    }
+    const end = (first + count) * this.#meta.pageBytes;
+    if (end > this.#sizeBytes) throw this.#truncated(end);
+    for (let page = first; page < first + count; page++) {
+      if (this.#states[page] !== 0) throw this.#corrupt(`page ${page} is used twice`, parent);
+      this.#states[page] = USED;
+    }
+    this.#used += count;
+  }
+
+  /** Returns `length` bytes from the start of a page, after checking its header. */
+  #readPage(number: number, kind: number, length: number): Uint8Array {
+    const offset = number * this.#meta.pageBytes;
+    const windowEnd = this.#windowOffset + this.#window.length;
+    if (offset < this.#windowOffset || offset + length > windowEnd) {
+      const isSequential =
+        offset >= this.#windowOffset && offset < windowEnd + VERIFY_READ_AHEAD_BYTES / 4;
+      const readBytes = Math.max(length, isSequential ? VERIFY_READ_AHEAD_BYTES : 0);
+      const { buffer, byteOffset, byteLength } = this.#file.read(offset, readBytes);
+      if (byteLength < length) throw this.#truncated(offset + length);
+      // `subarray` of a plain Uint8Array is much faster than that of a Buffer.
+      this.#window = new Uint8Array(buffer, byteOffset, byteLength);
+      this.#windowOffset = offset;
+    }
+    this.#bytesSinceYield += Math.max(length, this.#meta.pageBytes);
+    const start = offset - this.#windowOffset;
+    const page = this.#window.subarray(start, start + length);
+    // LMDB would take a page of a later transaction for a dirty one and write to the read-only map.
+    const isCommitted = readUint64(page, 8) <= this.#meta.transactionId;
+    if (readUint64(page, 0) !== number || readUint16(page, 18) !== kind || !isCommitted) {
+      throw this.#corrupt(`invalid header in page ${number}`, offset);
+    }
+    return page;
+  }
+
+  #invalidNode(tree: Tree, offset: number, node: number): CorruptionError {
+    const page = offset / this.#meta.pageBytes;
+    return this.#corrupt(`invalid node ${node} in page ${page} of ${tree.name}`, offset);
+  }
+
+  #truncated(neededBytes: number): CorruptionError {
+    const what = `the file is truncated: ${this.#sizeBytes} bytes instead of ${neededBytes} or more`;
+    return this.#corrupt(what, this.#sizeBytes);
+  }
+
+  #corrupt(what: string, offset: number): CorruptionError {
+    return storeCorruption(this.#file.path, what, offset);
+  }
+}
+
+function newTree(
+  name: string,
+  options: Pick<Tree, "visit"> & Partial<Pick<Tree, "nodeFlags" | "hasIntegerKeys">>,
+): Tree {
+  return {
+    name,
+    nodeFlags: options.nodeFlags ?? 0,
+    hasIntegerKeys: options.hasIntegerKeys ?? false,
+    visit: options.visit,
+    recordsCount: 0,
+    previous: null,
+    previousStart: 0,
+    previousEnd: 0,
+    isAfterBranchKey: false,
+  };
+}
+
+/** Makes `page[start..end]` the previous key of the tree. Returns false if it is out of order. */
+function advanceKey(tree: Tree, page: Uint8Array, start: number, end: number): boolean {
+  const { previous, previousStart } = tree;
+  const previousLength = tree.previousEnd - previousStart;
+  const length = end - start;
+  tree.previous = page;
+  tree.previousStart = start;
+  tree.previousEnd = end;
+  if (tree.hasIntegerKeys ? length !== 8 : length === 0) return false;
+  if (previous === null) return true;
+  let order = 0;
+  if (tree.hasIntegerKeys) {
+    order = readUint64(page, start) - readUint64(previous, previousStart);
+  } else {
+    const common = Math.min(length, previousLength);
+    for (let i = 0; i < common && order === 0; i++) {
+      order = page[start + i]! - previous[previousStart + i]!;
+    }
+    order ||= length - previousLength;
+  }
+  return order > 0 || (order === 0 && tree.isAfterBranchKey);
+}
