@@ -127,7 +127,8 @@ export class RaftInbox {
       this.#entries = [];
       this.#ids = [];
       if (this.#node.propose(entries) !== null) {
-        const error = new RequestError(this.#node.isRemovedLeader ? "NoLeader" : "ProposalDropped");
+        // While the inbox is open, the only other cause is the limit on uncommitted bytes.
+        const error = new RequestError(this.#node.isRemovedLeader ? "NoLeader" : "TooManyRequests");
         for (const id of ids) this.#proposals.withdraw(id)?.failed(error);
       }
     }
