@@ -13,8 +13,8 @@ import { DEFAULT_MAX_MESSAGE_BYTES } from "@kvorum/raft";
 export const REQUEST_TIMEOUT_BASE_MS = 5000;
 
 /**
- * Bytes of an entry of the v2 API, which takes larger values than --max-request-bytes lets the v3 API
- * have; beyond: RequestTooLarge.
+ * The maximum size of a v2 entry; larger ones fail with RequestTooLarge. The server applies
+ * --max-request-bytes to v2 writes itself, because deletes are exempt from it.
  */
 export const MAX_KEYSPACE_ENTRY_BYTES = 16 << 20;
 

@@ -120,6 +120,8 @@ export interface MemberWorld {
    * member's; what it returns is called at the end of that.
    */
   readonly preparing?: () => () => void;
+  /** Called repeatedly while the v2 store is loaded into memory, with its size so far. */
+  readonly onV2Loading?: (sizeBytes: number) => void;
   /** Called once, while the member opens; nothing is sent before the member starts. */
   readonly openTransport: (
     identity: { readonly memberId: bigint; readonly clusterId: bigint },

@@ -70,6 +70,8 @@ export interface StoreOptions {
   readonly hashSeed?: number;
   /** What makes a read large, and its portions; by default as large as the event loop allows. */
   readonly readSizes?: Partial<ReadSizes>;
+  /** Called repeatedly while the v2 store is loaded into memory, with its size so far. */
+  readonly onV2Loading?: ((sizeBytes: number) => void) | undefined;
 }
 
 /** What a snapshot's record says of the database that came with it. */
@@ -140,7 +142,7 @@ export class Store {
       tokenTtlMs: options.tokenTtlMs ?? DEFAULT_TOKEN_TTL_MS,
       clusterVersion: () => this.members.clusterVersion,
     });
-    this.keyspace = new Keyspace(keyspaceRecords(backend));
+    this.keyspace = new Keyspace(keyspaceRecords(backend), options.onV2Loading);
     const parts = this.#restore(backend);
     this.#mvcc = parts.mvcc;
     this.#ranges = parts.ranges;

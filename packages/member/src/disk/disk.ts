@@ -104,6 +104,7 @@ export function openDisk(
       quotaBackendBytes: settings.quotaBackendBytes,
       maxLearners: settings.maxLearners,
       hashSeed: world.hashSeed,
+      onV2Loading: world.onV2Loading,
       hasLeaseCheckpoints: settings.leaseCheckpoints ?? false,
       persistsLeaseCheckpoints: settings.leaseCheckpointsPersist ?? false,
       ...(world.passwordHasher === undefined ? {} : { passwordHasher: world.passwordHasher }),

@@ -26,6 +26,12 @@ export class PutAdmission {
     });
   }
 
+  /** The key length of the put that `read` has read if it has a lease, or else 0. */
+  get leasedKeyBytes(): number {
+    const put = this.#put;
+    return (put.leaseLow | put.leaseHigh) === 0 ? 0 : put.keyEnd - put.keyStart;
+  }
+
   /** Checks what `read` has read. @throws RequestError EmptyKey, ValueProvided, LeaseProvided. */
   check(): void {
     const put = this.#put;

@@ -1,44 +1,45 @@
 /**
- * The last events of the keyspace, one for each index without a gap: internal ones and refreshes
- * take their place too. At the limit the oldest goes; whoever asks for it is told.
+ * The most recent events of the v2 store, one per index without gaps. Internal changes and refreshes
+ * have events too. The history is bounded by count and by size: events keep overwritten and deleted
+ * values alive, so without a size bound, deleting keys would not free memory or disk space.
  */
 
 import type { KeyspaceEvent } from "./keyspace-event.ts";
-import { HISTORY_EVENTS } from "./limits.ts";
+import { HISTORY_BYTES, HISTORY_EVENTS } from "./limits.ts";
 
 export class EventHistory {
   #events: KeyspaceEvent[] = [];
-  /** Where the oldest is, once the ring is full. */
-  #start = 0;
+  #sizeBytes = 0;
 
-  /** The oldest event's index; 0 while there is none. */
+  /** The index of the oldest event, or 0 if the history is empty. */
   get firstIndex(): number {
-    return this.#events[this.#start]?.node.modifiedIndex ?? 0;
+    return this.#events[0]?.node.modifiedIndex ?? 0;
   }
 
-  /** Returns the event that had to go, or null. */
-  add(event: KeyspaceEvent): KeyspaceEvent | null {
-    if (this.#events.length < HISTORY_EVENTS) {
-      this.#events.push(event);
-      return null;
-    }
-    const dropped = this.#events[this.#start]!;
-    this.#events[this.#start] = event;
-    this.#start = (this.#start + 1) % HISTORY_EVENTS;
-    return dropped;
-  }
-
-  /** From `index` on, oldest first. */
-  *from(index: number): Generator<KeyspaceEvent, void> {
-    const skipped = Math.max(0, index - this.firstIndex);
-    for (let i = skipped; i < this.#events.length; i++) {
-      yield this.#events[(this.#start + i) % this.#events.length]!;
+  /** Appends an event and evicts the oldest ones over the limits. The new event is always kept. */
+  add(event: KeyspaceEvent): void {
+    const events = this.#events;
+    events.push(event);
+    this.#sizeBytes += sizeOf(event);
+    while (
+      events.length > HISTORY_EVENTS ||
+      (this.#sizeBytes > HISTORY_BYTES && events.length > 1)
+    ) {
+      this.#sizeBytes -= sizeOf(events.shift()!);
     }
   }
 
-  /** Starts over with these, ascending without a gap; only the last of them are kept. */
-  replace(events: readonly KeyspaceEvent[]): void {
-    this.#events = events.slice(-HISTORY_EVENTS);
-    this.#start = 0;
+  /** The events at or after `index`, oldest first. */
+  from(index: number): readonly KeyspaceEvent[] {
+    return this.#events.slice(Math.max(0, index - this.firstIndex));
   }
+
+  clear(): void {
+    this.#events = [];
+    this.#sizeBytes = 0;
+  }
+}
+
+function sizeOf({ node, previous }: KeyspaceEvent): number {
+  return node.path.length + (node.value?.length ?? 0) + (previous?.value?.length ?? 0);
 }

@@ -9,6 +9,7 @@
 import { bytesToLatin1, utf8ToBytes } from "@kvorum/base";
 import { JsonError } from "../json-text.ts";
 import { byteTextJson } from "./byte-text-json.ts";
+import { EventHistory } from "./event-history.ts";
 import { formatInstant, parseInstant } from "./instant-text.ts";
 import type { KeyspaceAction, KeyspaceEvent, NodeView } from "./keyspace-event.ts";
 import { eventJson } from "./keyspace-json.ts";
@@ -52,7 +53,9 @@ export function readKeyspaceImage(store: Pick<RecordStore, "get" | "scan">): Key
   );
   const nodes: StoredNode[] = [];
   records.scanNodes((path, record) => nodes.push({ ...record, path }));
-  return { ...records.state(), nodes, events: records.events() };
+  const history = new EventHistory();
+  records.scanEvents((event) => history.add(event));
+  return { ...records.state(), nodes, events: history.from(0) };
 }
 
 /** In place of what the store had. */

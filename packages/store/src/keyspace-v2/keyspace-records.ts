@@ -151,15 +151,13 @@ export class KeyspaceRecords {
     return removals;
   }
 
-  /** Ascending. */
-  events(): readonly KeyspaceEvent[] {
-    const events: KeyspaceEvent[] = [];
+  /** Visits the stored events in ascending order. */
+  scanEvents(visit: (event: KeyspaceEvent) => void): void {
     const range = rangeOf(EVENT_PREFIX, EVENT_PREFIX.slice(0, -1) + AFTER_SLASH);
     this.#store.scan("kvorum", range, (_key, value) => {
-      events.push(decodedEvent(keyspacepb.decodeEvent(value)));
+      visit(decodedEvent(keyspacepb.decodeEvent(value)));
       return true;
     });
-    return events;
   }
 
   #clear(start: string, end: string): void {

@@ -21,7 +21,12 @@ import {
 } from "./keyspace-event.ts";
 import type { KeyspaceRecords } from "./keyspace-records.ts";
 import { isMeantFor, type KeyspaceWatch, KeyspaceWatchers } from "./keyspace-watchers.ts";
-import { EXPIRIES_AT_ONCE, EXPIRIES_PER_ENTRY } from "./limits.ts";
+import {
+  DIRECTORY_OVERHEAD_BYTES,
+  EXPIRIES_AT_ONCE,
+  EXPIRIES_PER_ENTRY,
+  KEY_OVERHEAD_BYTES,
+} from "./limits.ts";
 import { isLongListing, type LongListingOptions, renderListing } from "./long-listing.ts";
 import { isRemoved, RemovedTrees } from "./removed-trees.ts";
 import { type ByteText, childPath, cleanPath, TreeNode, treeOf } from "./tree-node.ts";
@@ -63,9 +68,17 @@ export class Keyspace {
   #root: TreeNode;
   #index: number;
   #isSettled: boolean;
+  #sizeBytes = 0;
+  /** The index of the oldest event in the backend, or 0. It can be older than the history. */
+  #firstStoredEvent = 0;
+  readonly #onLoading: ((sizeBytes: number) => void) | undefined;
 
-  /** Restores itself from the records, of which it is the only writer. */
-  constructor(records: KeyspaceRecords) {
+  /**
+   * Restores the tree from `records`. Nothing else may write to them.
+   * @param onLoading - called after each restored node with the size so far.
+   */
+  constructor(records: KeyspaceRecords, onLoading?: (sizeBytes: number) => void) {
+    this.#onLoading = onLoading;
     this.#records = records;
     this.#root = emptyRoot();
     const { index, isSettled } = records.state();
@@ -91,12 +104,32 @@ export class Keyspace {
     const { firstIndex } = this.#history;
     const hasGap = this.#index > seenIndex && (firstIndex === 0 || firstIndex > seenIndex + 1);
     if (hasGap) this.#watchers.endAll();
-    else this.#watchers.catchUp([...this.#history.from(seenIndex + 1)]);
+    else this.#watchers.catchUp(this.#history.from(seenIndex + 1));
   }
 
   /** Index of the last change. */
   get index(): number {
     return this.#index;
+  }
+
+  /** Approximate heap bytes of all keys, directories and accounts. 0 if there are none. */
+  get sizeBytes(): number {
+    return this.#sizeBytes;
+  }
+
+  /** By how much `sizeBytes` would change if the key were set, including missing directories. */
+  growthOf(path: ByteText, value: ByteText): number {
+    let node: TreeNode | undefined = this.#root;
+    let growthBytes = 0;
+    let pathLength = 0;
+    for (const name of path.split("/")) {
+      if (name === "") continue;
+      pathLength += 1 + name.length;
+      node = node?.children?.get(name);
+      if (node === undefined) growthBytes += DIRECTORY_OVERHEAD_BYTES + pathLength;
+    }
+    if (node !== undefined) return value.length - node.value.length;
+    return growthBytes - DIRECTORY_OVERHEAD_BYTES + KEY_OVERHEAD_BYTES + value.length;
   }
 
   get watchersCount(): number {
@@ -136,6 +169,7 @@ export class Keyspace {
       nodesCount,
       (node) => {
         this.#expiring.remove(node);
+        this.#sizeBytes -= node.sizeBytes;
         // Another node may have its place, and its record, by now.
         if (this.#lookUp(node.path) === null) this.#records.deleteNode(node.path);
       },
@@ -315,7 +349,8 @@ export class Keyspace {
     if (this.#isSettled) return;
     this.#isSettled = true;
     this.#index = entryIndex;
-    this.#history.replace([]);
+    this.#history.clear();
+    this.#firstStoredEvent = 0;
     this.#records.clearEvents();
     this.#records.putState({ index: this.#index, isSettled: true });
   }
@@ -337,6 +372,7 @@ export class Keyspace {
       if (action === "create") this.#fail("keyExists", path);
       if (existing.isDirectory) this.#fail("notAFile", path);
       this.#detach(existing);
+      this.#sizeBytes -= existing.sizeBytes;
     }
     const node = new TreeNode({
       path,
@@ -347,6 +383,7 @@ export class Keyspace {
     });
     this.#keep(parent);
     parent.children!.set(name, node);
+    this.#sizeBytes += node.sizeBytes;
     const { expiration } = options;
     const hasEnd = expiration !== null && expiration >= EARLIEST_EXPIRATION;
     this.#expiring.setExpiration(node, hasEnd ? expiration : null);
@@ -369,7 +406,10 @@ export class Keyspace {
     const index = this.#index + 1;
     this.#keep(node);
     if (!node.isDirectory) {
-      if (!isRefresh) node.value = value;
+      if (!isRefresh) {
+        this.#sizeBytes += value.length - node.value.length;
+        node.value = value;
+      }
       // A directory keeps its index for good; only the event tells the new one.
       node.modifiedIndex = index;
     }
@@ -393,8 +433,11 @@ export class Keyspace {
 
   #publish(event: KeyspaceEvent, removed: TreeNode | null = null): KeyspaceEvent {
     this.#index = event.node.modifiedIndex;
-    const dropped = this.#history.add(event);
-    if (dropped !== null) this.#records.deleteEvent(dropped.node.modifiedIndex);
+    this.#history.add(event);
+    this.#firstStoredEvent ||= this.#index;
+    while (this.#firstStoredEvent < this.#history.firstIndex) {
+      this.#records.deleteEvent(this.#firstStoredEvent++);
+    }
     this.#records.putEvent(event);
     this.#records.putState({ index: this.#index, isSettled: this.#isSettled });
     this.#watchers.notify(event, removed);
@@ -466,6 +509,7 @@ export class Keyspace {
         });
         this.#keep(node);
         node.children!.set(name, child);
+        this.#sizeBytes += child.sizeBytes;
         this.#records.putNode(child);
       } else if (!child.isDirectory) this.#fail("notADirectory", child.path);
       node = child;
@@ -482,6 +526,7 @@ export class Keyspace {
     }
     for (const removed of treeOf(node)) {
       this.#expiring.remove(removed);
+      this.#sizeBytes -= removed.sizeBytes;
       this.#records.deleteNode(removed.path);
     }
   }
@@ -498,6 +543,9 @@ export class Keyspace {
   }
 
   #restore(): void {
+    this.#sizeBytes = 0;
+    this.#firstStoredEvent = 0;
+    this.#history.clear();
     this.#records.finishRemovals();
     this.#records.scanNodes((path, record) => {
       const split = path.lastIndexOf("/");
@@ -505,8 +553,13 @@ export class Keyspace {
       const node = new TreeNode({ ...record, path, parent });
       parent.children!.set(path.slice(split + 1), node);
       this.#expiring.setExpiration(node, record.expiration);
+      this.#sizeBytes += node.sizeBytes;
+      this.#onLoading?.(this.#sizeBytes);
     });
-    this.#history.replace(this.#records.events());
+    this.#records.scanEvents((event) => {
+      this.#firstStoredEvent ||= event.node.modifiedIndex;
+      this.#history.add(event);
+    });
   }
 
   #fail(kind: KeyspaceErrorKind, reason: ByteText): never {

@@ -1,5 +1,10 @@
-/** Events of the whole keyspace that a watcher can still ask for, as in every etcd. */
+/** The number of past events that a watcher can request, as in etcd. */
 export const HISTORY_EVENTS = 1000;
+/** The total size of the paths and values in those events. Above it, fewer events are kept. */
+export const HISTORY_BYTES = 16 << 20;
+/** Approximate heap bytes of a key and of a directory, excluding the path and the value. */
+export const KEY_OVERHEAD_BYTES = 190;
+export const DIRECTORY_OVERHEAD_BYTES = 400;
 /** A listing with more nodes, or more chars of values, is rendered in pieces. */
 export const SHORT_LISTING_NODES = 200;
 export const SHORT_LISTING_CHARS = 256 * 1024;

@@ -4,6 +4,8 @@
  * is the order of bytes.
  */
 
+import { DIRECTORY_OVERHEAD_BYTES, KEY_OVERHEAD_BYTES } from "./limits.ts";
+
 /** Text of chars below 0x100, each one byte. */
 export type ByteText = string;
 
@@ -43,6 +45,12 @@ export class TreeNode {
 
   get isDirectory(): boolean {
     return this.children !== null;
+  }
+
+  /** Approximate heap bytes of this node, excluding its children. */
+  get sizeBytes(): number {
+    const overheadBytes = this.isDirectory ? DIRECTORY_OVERHEAD_BYTES : KEY_OVERHEAD_BYTES;
+    return overheadBytes + this.path.length + this.value.length;
   }
 
   /** The last part of the path. */
