@@ -73,6 +73,18 @@ export const errorTable = {
     text: "etcdserver: mvcc: required revision is a future revision",
     outcome: "did not happen",
   },
+  /** Specific to Kvorum: the member's heap is near its limit. */
+  MemoryExhausted: {
+    status: GrpcStatus.ResourceExhausted,
+    text: "etcdserver: memory limit exceeded",
+    outcome: "did not happen",
+  },
+  /** Specific to Kvorum: the v2 store has reached its share of the heap. */
+  V2StoreFull: {
+    status: GrpcStatus.ResourceExhausted,
+    text: "etcdserver: v2 store memory limit exceeded; delete v2 keys or raise the heap limit",
+    outcome: "did not happen",
+  },
   NoSpace: {
     status: GrpcStatus.ResourceExhausted,
     text: "etcdserver: mvcc: database space exceeded",

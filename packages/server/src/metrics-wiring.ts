@@ -50,6 +50,8 @@ export function wireMetrics(sources: MetricSources): void {
   metrics.proposalsApplied.readFrom(() => store.appliedIndex);
   metrics.proposalsPending.readFrom(() => member.pendingProposalsCount);
   metrics.quotaBackendBytes.readFrom(() => member.quotaBackendBytes);
+  metrics.heapLimit.set(member.heap.limitBytes);
+  metrics.v2StoreSize.readFrom(() => store.keyspace.sizeBytes);
   metrics.authRevision.readFrom(() => store.auth.revision);
 
   metrics.walWriteBytes.readFrom(() => disk.wal.writtenBytes);

@@ -20,6 +20,8 @@ import type { TokenAuthority } from "./auth/signed-tokens.ts";
 import { toMemberSettings } from "./config/member-settings.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { GrpcMember, type MemberWorld } from "./member/grpc-member.ts";
+import { oversizedV2Warning } from "./memory/heap-warnings.ts";
+import { processHeap } from "./memory/process-heap.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
 import { peerMetrics } from "./metrics/peer-metrics.ts";
 import type { Ports } from "./server-ports.ts";
@@ -63,6 +65,7 @@ export async function openMember(
     tls: tls.dialPeer,
     names,
   });
+  const heap = ports.heap ?? processHeap();
   const member = await GrpcMember.open(
     toMemberSettings(config),
     {
@@ -74,6 +77,8 @@ export async function openMember(
       random: new SeededRandom(newSeed()),
       logger,
       metrics,
+      heap,
+      onV2Loading: oversizedV2Warning(heap, logger),
       hashSeed: newSeed(),
       passwordHasher: bcryptHasher({ cost: config.bcryptCost }),
       tokens,

@@ -5,6 +5,7 @@ import type { PeerRequests, PeerTransport } from "@kvorum/peer";
 import type { BackendEngine, FileSystem } from "@kvorum/storage";
 import type { Discover } from "./cluster/discovery.ts";
 import type { Extension } from "./extensions/extension.ts";
+import type { Heap } from "./memory/heap-budget.ts";
 
 /** What of the surroundings a program may bring itself. */
 export interface Ports {
@@ -16,6 +17,8 @@ export interface Ports {
   readonly discover?: Discover;
   /** Where the data lies; by default on the machine's disk. */
   readonly storage?: { readonly fileSystem: FileSystem; readonly engine: BackendEngine };
+  /** The heap that admission control protects. Defaults to the heap of this process. */
+  readonly heap?: Heap;
   /** See MemberWorld. */
   readonly preparing?: () => () => void;
   /** Called at most once: the member is open, and serves nobody until it hears of a leader. */

@@ -277,6 +277,7 @@ async function serve(
           timers: ports.timers,
           scheduler: Scheduler.of(ports),
           trustsCertificates: config.clientTls.clientCertAuth,
+          isV2Explicit: config.isV2Explicit,
         })
       : null;
     if (v2 !== null) {

@@ -7,6 +7,7 @@ import {
   type ServerConfig,
   StartRefused,
   startServer,
+  UNLIMITED_HEAP,
 } from "@kvorum/server";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 import { Logger, type LogSink } from "@kvorum/telemetry";
@@ -61,6 +62,8 @@ export class TestMember {
       timers: this.#time,
       extensions,
       storage: this.#storage,
+      // The memory usage of the test runner must not change the result of a test.
+      heap: UNLIMITED_HEAP,
       peers: links.of(name),
     });
     this.#server = server;

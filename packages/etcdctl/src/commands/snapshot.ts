@@ -12,6 +12,10 @@ import { type LogEntry, logLine } from "../log-line.ts";
 import { type Session, withSession } from "../session.ts";
 import { SnapshotFile } from "../snapshot-file.ts";
 
+const V2_DATA_WARNING =
+  "Warning: the cluster has v2 keys or accounts, which a snapshot does not contain. To back them up, " +
+  "run 'etcdctl backup --with-v3 --data-dir DIR --backup-dir DIR' on a member's host.\n";
+
 /** `snapshot save <file>` */
 export async function save(call: CommandCall): Promise<number> {
   const { args, terminal } = call;
@@ -64,7 +68,9 @@ async function download(call: CommandCall, session: Session, path: string): Prom
     stream.send({});
     stream.halfClose();
     let version = "";
-    for await (const { blob, version: named } of stream) {
+    let hasV2Data = false;
+    for await (const { blob, version: named, omitsV2Data } of stream) {
+      hasV2Data ||= omitsV2Data;
       if (named !== "") version = named;
       file.write(blob);
     }
@@ -81,6 +87,7 @@ async function download(call: CommandCall, session: Session, path: string): Prom
     });
     file.publish();
     log({ message: "saved", fields: { path } });
+    if (hasV2Data) terminal.writeError(V2_DATA_WARNING);
     return version;
   } finally {
     ignoreSignals();

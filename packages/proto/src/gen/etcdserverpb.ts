@@ -1226,10 +1226,11 @@ export interface SnapshotResponse {
   remainingBytes: number;
   blob: Uint8Array;
   version: string;
+  omitsV2Data: boolean;
 }
 
 export function createSnapshotResponse(): SnapshotResponse {
-  return { header: null, remainingBytes: 0, blob: EMPTY_BYTES, version: "" };
+  return { header: null, remainingBytes: 0, blob: EMPTY_BYTES, version: "", omitsV2Data: false };
 }
 
 export function readSnapshotResponse(r: Reader, end: number, m: SnapshotResponse): SnapshotResponse {
@@ -1247,6 +1248,9 @@ export function readSnapshotResponse(r: Reader, end: number, m: SnapshotResponse
         break;
       case 34:
         m.version = r.string();
+        break;
+      case 8000:
+        m.omitsV2Data = r.bool();
         break;
       default:
         r.skip(tag);
@@ -1266,6 +1270,7 @@ export function sizeSnapshotResponse(m: Init<SnapshotResponse>): number {
   if (m.remainingBytes !== undefined && m.remainingBytes !== 0) size += 1 + int64Size(m.remainingBytes);
   if (m.blob !== undefined && m.blob.length > 0) size += 1 + lengthDelimited(m.blob.length);
   if (m.version !== undefined && m.version !== "") size += 1 + lengthDelimited(utf8Length(m.version));
+  if (m.omitsV2Data === true) size += 2 + 1;
   return size;
 }
 
@@ -1274,6 +1279,7 @@ export function writeSnapshotResponse(m: Init<SnapshotResponse>, w: Writer): voi
   if (m.remainingBytes !== undefined && m.remainingBytes !== 0) { w.uint32(16); w.int64(m.remainingBytes); }
   if (m.blob !== undefined && m.blob.length > 0) { w.uint32(26); w.bytes(m.blob); }
   if (m.version !== undefined && m.version !== "") { w.uint32(34); w.string(m.version); }
+  if (m.omitsV2Data === true) { w.uint32(8000); w.byte(m.omitsV2Data ? 1 : 0); }
 }
 
 export function encodeSnapshotResponse(m: Init<SnapshotResponse>): Uint8Array {
@@ -5676,6 +5682,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
       { number: 2, name: "remaining_bytes", local: "remainingBytes", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
       { number: 3, name: "blob", local: "blob", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
       { number: 4, name: "version", local: "version", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1000, name: "omits_v2_data", local: "omitsV2Data", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
     ],
     createSnapshotResponse,
     decodeSnapshotResponse,

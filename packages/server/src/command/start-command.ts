@@ -274,7 +274,15 @@ function judge(
   log.info("Running: ", { args: shownArguments });
   const host = adjustAdvertised(draft, context.defaultHost());
   if (host !== null) log.info("detected default host for advertise", { host });
-  const config = { ...toServerConfig(draft.settings), extensionFlags: draft.extensionValues };
+  const config = {
+    ...toServerConfig(draft.settings, (flag) => draft.isSet(flag)),
+    extensionFlags: draft.extensionValues,
+  };
+  if (config.isV2Explicit) {
+    log.warn(
+      "--enable-v2=true: v3 authentication does not protect v2 keys; enable v2 authentication or remove the flag",
+    );
+  }
   if (draft.settings["data-dir"] === "") {
     log.warn("'data-dir' was empty; using default", { "data-dir": config.dataDir });
   }

@@ -99,7 +99,7 @@ const table = {
   "socket-reuse-port": of("Member", "boolean", false, "Set SO_REUSEPORT on listeners."),
   "socket-reuse-address": of("Member", "boolean", false, "Set SO_REUSEADDR on listeners.", "--socket-reuse-address changes nothing: SO_REUSEADDR is always set"),
   "enable-grpc-gateway": of("Member", "boolean", true, "Serve the JSON gateway under /v3/."),
-  "enable-v2": of("Member", "boolean", true, "Serve the v2 API under /v2/."),
+  "enable-v2": of("Member", "boolean", true, "Serve the v2 API under /v2/. If set explicitly, v3 auth does not protect v2 keys."),
   "raft-read-timeout": of("Member", "duration", 5 * SECOND_MS, "Read timeout of peer connections; at least 5s."),
   "raft-write-timeout": of("Member", "duration", 5 * SECOND_MS, "Write timeout of peer connections; at least 5s."),
   "feature-gates": of("Member", "gates", {}, "Features to switch, as Name=true,Other=false."),

@@ -108,6 +108,8 @@ export interface ServerConfig {
   readonly socketReuseAddress: boolean;
   readonly enableGrpcGateway: boolean;
   readonly enableV2: boolean;
+  /** --enable-v2=true was set explicitly: v3 authentication does not protect the v2 keys. */
+  readonly isV2Explicit: boolean;
   readonly raftReadTimeoutMs: number;
   readonly raftWriteTimeoutMs: number;
   readonly featureGates: FeatureGates;
@@ -177,8 +179,14 @@ function orDefault(value: number, initial: number): number {
   return value === 0 ? initial : value;
 }
 
-/** @param settings - after checkSettings has found nothing to refuse. */
-export function toServerConfig(settings: Settings): ServerConfig {
+/**
+ * @param settings - must have passed checkSettings.
+ * @param isSet - whether the user set a flag, as opposed to leaving its default.
+ */
+export function toServerConfig(
+  settings: Settings,
+  isSet: (flag: string) => boolean = () => false,
+): ServerConfig {
   const quota = settings["quota-backend-bytes"];
   const progress = settings["watch-progress-notify-interval"];
   const bcryptCost = settings["bcrypt-cost"];
@@ -212,6 +220,7 @@ export function toServerConfig(settings: Settings): ServerConfig {
     socketReuseAddress: settings["socket-reuse-address"],
     enableGrpcGateway: settings["enable-grpc-gateway"],
     enableV2: settings["enable-v2"],
+    isV2Explicit: settings["enable-v2"] && isSet("enable-v2"),
     raftReadTimeoutMs: Math.max(settings["raft-read-timeout"], MIN_RAFT_TIMEOUT_MS),
     raftWriteTimeoutMs: Math.max(settings["raft-write-timeout"], MIN_RAFT_TIMEOUT_MS),
     featureGates: resolveGates(settings["feature-gates"]),

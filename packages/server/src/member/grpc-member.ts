@@ -22,6 +22,8 @@ import type { Caller, Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { Callers } from "../auth/callers.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
+import { type Heap, HeapBudget, UNLIMITED_HEAP } from "../memory/heap-budget.ts";
+import { rejectionReporter } from "../memory/heap-warnings.ts";
 import type { ServerMetrics } from "../metrics/families.ts";
 import { CallWaiter } from "../services/call-waiter.ts";
 import { ClientRequests } from "../services/client-requests.ts";
@@ -37,6 +39,8 @@ export interface MemberSettings extends ReplicaSettings {
 
 export interface MemberWorld extends ReplicaWorld {
   readonly metrics: ServerMetrics;
+  /** Unlimited by default. */
+  readonly heap?: Heap;
   /** Unless --auth-token=simple; absent: tokens of the log. */
   readonly tokens?: TokenAuthority | null;
   /** Lets interceptors observe the proposal of a call. */
@@ -62,6 +66,7 @@ export class GrpcMember implements ServedMember {
   readonly timing: RequestTiming;
   readonly loopHolds: Member["loopHolds"];
   readonly callers: Callers;
+  readonly heap: HeapBudget;
   readonly clientRequests: ClientRequests;
   readonly #clock: MemberWorld["clock"];
   readonly #wrapWaiter: WrapWaiter | null;
@@ -103,6 +108,9 @@ export class GrpcMember implements ServedMember {
       tokens: world.tokens ?? null,
       trustsCertificates: settings.trustsClientCertificates ?? false,
     });
+    const { heap = UNLIMITED_HEAP, logger } = world;
+    const onRejected = rejectionReporter({ heap, clock, logger, counters: metrics.heapRejections });
+    this.heap = new HeapBudget({ heap, clock, onRejected });
     this.clientRequests = new ClientRequests(metrics.clientRequests);
     this.#clock = clock;
     this.#wrapWaiter = world.wrapWaiter ?? null;

@@ -141,6 +141,10 @@ export const families = {
   loopHoldDuration: histogram("kvorum_event_loop_hold_duration_seconds", "Holds of the event loop of 10 ms and more, by what held it.", [0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5], "cause"),
   longestLoopHold: gauge("kvorum_event_loop_longest_hold_seconds", "The longest of them since the start.", "cause"),
 
+  heapLimit: gauge("kvorum_heap_limit_bytes", "Limit of the JavaScript heap's old generation."),
+  heapRejections: counter("kvorum_heap_rejections_total", "Requests rejected because the heap was near its limit.", "kind"),
+  v2StoreSize: gauge("kvorum_v2_store_size_bytes", "Approximate memory used by v2 keys and accounts."),
+
   extensionFailures: counter("kvorum_extension_failures_total", "Errors thrown by the tasks, routes and interceptors of an extension.", "extension"),
 
   proxyWatchersCoalescing: gauge("etcd_grpc_proxy_watchers_coalescing_total", "Watchers that share one of the proxy's; 0 on a member."),

@@ -87,6 +87,30 @@ export function shortenTimeSlice(sliceNs: number): boolean {
   return true;
 }
 
+const F_SETFD = 2;
+
+/**
+ * Replaces this process with `argv[0]`, keeping the process ID and the standard streams. Returns only
+ * if that is not possible. Node.js has `process.execve` since 22.15; older versions need koffi.
+ */
+export function replaceProcess(argv: readonly string[], environment: NodeJS.ProcessEnv): void {
+  const { execve } = process as { execve?: (...values: readonly unknown[]) => never };
+  execve?.(argv[0], argv, environment);
+  let library: Library;
+  try {
+    library = new Library("execve");
+  } catch {
+    // koffi is an optional dependency.
+    return;
+  }
+  // Node.js sets close-on-exec on the standard streams at startup.
+  const control = library.call("int fcntl(int, int, long)");
+  for (const descriptor of [0, 1, 2]) control(descriptor, F_SETFD, 0);
+  const variables = Object.entries(environment).map(([name, value]) => `${name}=${value}`);
+  const execute = library.call("int execve(const char *, const char **, const char **)");
+  execute(argv[0], [...argv, null], [...variables, null]);
+}
+
 const AF_INET = 2;
 const AF_INET6 = 10;
 /** SOCK_STREAM, SOCK_NONBLOCK, SOCK_CLOEXEC. */

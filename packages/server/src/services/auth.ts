@@ -11,6 +11,7 @@ import { MAX_BBOLT_KEY_BYTES } from "@kvorum/storage";
 import { AuthField } from "@kvorum/store";
 import type { Passwords } from "../auth/passwords.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
+import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { ServedMember } from "./served-member.ts";
 import { afterPatientReadIndex, failCall, unary } from "./unary.ts";
 
@@ -31,15 +32,21 @@ export function registerAuth(
 ): void {
   const { passwords } = options;
 
+  /** Users, roles and permissions are cached on the heap. */
+  const admitAccountData = (request: Uint8Array): void => {
+    const costBytes = HEAP_COSTS.account + request.length;
+    if (!member.heap.admits("data", costBytes)) throw new RequestError("MemoryExhausted");
+  };
+
   /** A request that goes into the log as it came. */
   const proposed = <Request>(
     method: string,
     field: number,
     decode: (bytes: Uint8Array) => Request,
-    check: (request: Request) => void = () => {},
+    check: (request: Request, bytes: Uint8Array) => void = () => {},
   ): void =>
     unary(routes, member, `${service}/${method}`, decode, (request, call, bytes) => {
-      check(request);
+      check(request, bytes);
       member.proposeCall(field, bytes, call, member.callers.of(call));
     });
   proposed("AuthEnable", AuthField.ENABLE, etcdserverpb.decodeAuthEnableRequest);
@@ -54,7 +61,15 @@ export function registerAuth(
     AuthField.USER_REVOKE_ROLE,
     etcdserverpb.decodeAuthUserRevokeRoleRequest,
   );
-  proposed("RoleAdd", AuthField.ROLE_ADD, etcdserverpb.decodeAuthRoleAddRequest, checkName);
+  proposed(
+    "RoleAdd",
+    AuthField.ROLE_ADD,
+    etcdserverpb.decodeAuthRoleAddRequest,
+    (request, bytes) => {
+      checkName(request);
+      admitAccountData(bytes);
+    },
+  );
   proposed("RoleDelete", AuthField.ROLE_DELETE, etcdserverpb.decodeAuthRoleDeleteRequest);
   proposed("RoleGet", AuthField.ROLE_GET, etcdserverpb.decodeAuthRoleGetRequest);
   proposed("RoleList", AuthField.ROLE_LIST, etcdserverpb.decodeAuthRoleListRequest);
@@ -62,6 +77,7 @@ export function registerAuth(
     "RoleGrantPermission",
     AuthField.ROLE_GRANT_PERMISSION,
     etcdserverpb.decodeAuthRoleGrantPermissionRequest,
+    (_request, bytes) => admitAccountData(bytes),
   );
   proposed(
     "RoleRevokePermission",
@@ -93,8 +109,9 @@ export function registerAuth(
     member,
     `${service}/UserAdd`,
     etcdserverpb.decodeAuthUserAddRequest,
-    ({ name, password, options: userOptions }, call) => {
+    ({ name, password, options: userOptions }, call, bytes) => {
       checkName({ name });
+      admitAccountData(bytes);
       const propose = (fields: { password?: string; hashedPassword?: string }): void => {
         const request = etcdserverpb.encodeAuthUserAddRequest({
           name,

@@ -17,6 +17,7 @@ import {
   RequestField,
   txnCost,
 } from "@kvorum/store";
+import { admitLeasedPut, admitLeasedTxn } from "./leased-keys.ts";
 import type { RunSliced } from "./maintenance.ts";
 import { runRepeatable } from "./repeatable-job.ts";
 import type { ServedMember } from "./served-member.ts";
@@ -99,6 +100,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     // The request is checked on its bytes: they go into the log as they are.
     if (!member.admitWrite(puts.read(bytes))) throw new RequestError("NoSpace");
     puts.check();
+    admitLeasedPut(member, puts.leasedKeyBytes);
     member.proposeCall(RequestField.PUT, bytes, call, member.callers.of(call));
   };
   routes.unary(`${service}/Put`, (bytes, call) => {
@@ -142,6 +144,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     if (!member.admitWrite(txnCost(request))) throw new RequestError("NoSpace");
     checkTxn(request, { maxTxnOps: member.maxTxnOps });
     if (!isReadOnlyTxn(request)) {
+      admitLeasedTxn(member, request);
       member.proposeCall(RequestField.TXN, bytes, call, member.callers.of(call));
       return;
     }

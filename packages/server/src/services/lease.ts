@@ -10,6 +10,7 @@ import {
   RequestField,
   visitPackedKeys,
 } from "@kvorum/store";
+import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { EndlessStreams } from "./endless-streams.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
 import { isLeaseNotFound, LeaseKeepAlives } from "./lease-keep-alives.ts";
@@ -51,6 +52,7 @@ export function registerLease(
     etcdserverpb.decodeLeaseGrantRequest,
     (request, call, bytes) => {
       if (!member.admitWrite(leaseGrantCost)) throw new RequestError("NoSpace");
+      if (!member.heap.admits("data", HEAP_COSTS.lease)) throw new RequestError("MemoryExhausted");
       // The id is decided here, before the log, so that all members grant the same one.
       const entry = request.ID === 0n ? withLeaseId(bytes, member.nextLeaseId()) : bytes;
       member.proposeCall(RequestField.LEASE_GRANT, entry, call, member.callers.known(call));

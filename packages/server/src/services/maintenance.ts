@@ -220,7 +220,13 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
       if (gone.signal.aborted) return;
     }
     const blob = digest.digest();
-    call.send(etcdserverpb.encodeSnapshotResponse({ remainingBytes: 0, blob, version }));
+    const omitsV2Data = member.store.keyspace.sizeBytes > 0;
+    if (omitsV2Data) {
+      member.logger.warn("the snapshot does not contain this member's v2 keys and accounts", {
+        remedy: "back them up with 'etcdctl backup --with-v3'",
+      });
+    }
+    call.send(etcdserverpb.encodeSnapshotResponse({ blob, version, omitsV2Data }));
     call.end();
   } finally {
     database.close();

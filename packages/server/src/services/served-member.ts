@@ -9,6 +9,7 @@ import type { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import type { Answer, Caller, ReconfigurationView, Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { Callers } from "../auth/callers.ts";
+import type { HeapBudget } from "../memory/heap-budget.ts";
 import type { ClientRequests } from "./client-requests.ts";
 import type { RequestTiming } from "./request-timing.ts";
 import type { ResponseHeaders } from "./response-header.ts";
@@ -21,9 +22,11 @@ export interface ServedMember {
   readonly timing: RequestTiming;
   /** For ranges that `store.smallRange` refuses. */
   readonly reads: Pick<LargeReads, "answer" | "answerTxn">;
-  readonly logger: Pick<Logger, "error">;
+  readonly logger: Pick<Logger, "error" | "warn">;
   /** Who calls, and what they may do here. */
   readonly callers: Callers;
+  /** Must admit every request that adds long-lived state to the heap. */
+  readonly heap: Pick<HeapBudget, "admits" | "limitBytes">;
   /** Monotonic now. */
   readonly nowMs: number;
   readonly maxRequestBytes: number;

@@ -5,6 +5,7 @@
 
 import type { CallContext, GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/http2";
 import { DecodeError, GrpcStatus, RequestError } from "@kvorum/proto";
+import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import { InnerCall } from "./inner-calls.ts";
 import { MAX_LEADERS_ASKED } from "./limits.ts";
 import type { ServedMember } from "./served-member.ts";
@@ -32,6 +33,9 @@ export function gateError(
   if (refusal !== null) return refusal;
   if (!member.hasLeader && call.metadata("hasleader") === "true") {
     return new RequestError("NoLeader");
+  }
+  if (gate === streamGate && !member.heap.admits("stream", HEAP_COSTS.stream)) {
+    return new RequestError("MemoryExhausted");
   }
   return null;
 }

@@ -20,7 +20,9 @@ import {
   type WatchSink,
   watchRefusal,
 } from "@kvorum/store";
+import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { EndlessStreams } from "./endless-streams.ts";
+import { InnerCall } from "./inner-calls.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failStream, gateError, streamGate } from "./unary.ts";
@@ -204,8 +206,18 @@ class WatchStream {
       return null;
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      return `rpc error: code = ${grpcStatusName(error.status)} desc = ${error.message}`;
+      return cancelReasonOf(error);
     }
+  }
+
+  /** Rejects only the new watcher, so that the stream's other watchers keep working. */
+  #memoryRefusal({ key, rangeEnd }: etcdserverpb.WatchCreateRequest): string | null {
+    const costBytes = HEAP_COSTS.watcher + key.length + rangeEnd.length;
+    if (this.#member.heap.admits("watcher", costBytes)) return null;
+    const error = new RequestError("MemoryExhausted");
+    // A lock or election call must fail with this error instead of retrying its watch.
+    if (this.#call instanceof InnerCall) throw error;
+    return cancelReasonOf(error);
   }
 
   #create(request: etcdserverpb.WatchCreateRequest): void {
@@ -214,7 +226,11 @@ class WatchStream {
       (request.watchId === NO_WATCH_ID || this.#watchers.has(request.watchId))
         ? DUPLICATE_WATCH_ID
         : null;
-    const refusal = this.#permissionRefusal(request) ?? watchRefusal(request) ?? cancelReason;
+    const refusal =
+      this.#permissionRefusal(request) ??
+      watchRefusal(request) ??
+      cancelReason ??
+      this.#memoryRefusal(request);
     if (refusal !== null) {
       this.respond({ watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason: refusal });
       return;
@@ -324,6 +340,11 @@ class StreamWatcher implements WatchSink {
     this.watcher = null;
     this.#stream.respond({ watchId: this.#id, canceled: true, compactRevision }, 0);
   }
+}
+
+/** Formats an error as Go formats a gRPC status. */
+function cancelReasonOf(error: RequestError): string {
+  return `rpc error: code = ${grpcStatusName(error.status)} desc = ${error.message}`;
 }
 
 const NOTHING = new Uint8Array(0);

@@ -58,6 +58,7 @@ export class ServedMemberAlone implements ServedMember {
   canReadNow = true;
   readonly isReconfigurationStrict = false;
   readonly quotaBackendBytes = 2 ** 31;
+  readonly heap: ServedMember["heap"] = { admits: () => true, limitBytes: 2 ** 32 };
   /** Messages with their errors. */
   readonly loggedErrors: string[] = [];
   readonly reads: ServedMember["reads"] = {
@@ -65,6 +66,7 @@ export class ServedMemberAlone implements ServedMember {
     answerTxn: (request, caller) => answerAtOnce(this.store.txnReadOnly(request), caller),
   };
   readonly logger: ServedMember["logger"] = {
+    warn: () => {},
     error: (message, fields) => {
       this.loggedErrors.push(`${message}: ${String(fields?.["error"])}`);
     },

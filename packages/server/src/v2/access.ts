@@ -1,7 +1,7 @@
 /**
- * Who sends a request to the v2 API, and what they may do. Names and passwords come with each
- * request (HTTP Basic); verifying one takes a processor some 50 ms, so those that were right are
- * remembered, by a keyed hash, until the user's password changes. docs/spec/v2-api.md 10.
+ * Authentication and authorization for the v2 API (docs/spec/v2-api.md 10). Every request carries its
+ * own credentials: HTTP Basic or a client certificate. Verifying a password takes about 50 ms of CPU
+ * time, so correct ones are cached, by a keyed hash, until the user's password changes.
  */
 
 import { createHmac, randomBytes } from "node:crypto";
@@ -14,9 +14,16 @@ import { type Accounts, GUEST, ROOT, type Role, type User } from "./accounts.ts"
 import { answerKeyError } from "./key-errors.ts";
 import { MAX_VERIFIED_PASSWORDS } from "./limits.ts";
 
-/** What a request wants to do with keys. */
+const NEEDS_V2_USER =
+  "v3 authentication is enabled, so the v2 API requires the credentials of a v2 user; " +
+  "start etcd with --enable-v2=true to allow guests";
+const NEEDS_V3_ROOT =
+  "v3 authentication is enabled, so the v2 API requires the credentials of a v3 user with the " +
+  "root role; start etcd with --enable-v2=true to allow anonymous access";
+
+/** The access to keys that a request needs. */
 export interface KeyWish {
-  /** Below `/v2/keys`, as sent. */
+  /** The path below `/v2/keys`, as sent. */
   readonly key: ByteText;
   readonly isWrite: boolean;
   readonly isRecursive: boolean;
@@ -31,13 +38,16 @@ export interface AccessOptions {
   readonly accounts: Accounts;
   readonly member: { readonly store: { readonly auth: V3Accounts } };
   readonly passwords: Passwords;
-  /** --client-cert-auth: the common name of a certificate is a user. */
+  /** --client-cert-auth: the common name of a client certificate is a user name. */
   readonly trustsCertificates: boolean;
+  /** --enable-v2=true was set explicitly: v3 authentication does not protect the v2 keys. */
+  readonly isV2Explicit?: boolean;
 }
 
+/** Each check calls back at most once. It does not call back if the client disconnects first. */
 export class Access {
   readonly #options: AccessOptions;
-  /** Made with the first password: few members ever load `crypto` for it. */
+  /** Created on first use, because most members never verify a v2 password. */
   #secret: Buffer | null = null;
   readonly #verified = new Set<string>();
 
@@ -45,29 +55,42 @@ export class Access {
     this.#options = options;
   }
 
-  /** Calls back once with whether the sender may; never where the client goes away first. */
+  /**
+   * The check in front of every v2 route. Go etcd 3.6 and later have no v2 API, so an operator who
+   * relies on v3 authentication must not gain an anonymous one by replacing the binary.
+   * @param decided - receives null if the request may proceed, or else the reason for the 401.
+   */
+  checkEntry(exchange: HttpExchange, decided: (denial: string | null) => void): void {
+    const { accounts, member, isV2Explicit } = this.#options;
+    if (isV2Explicit === true || !member.store.auth.isEnabled) decided(null);
+    else if (!accounts.isEnabled) {
+      this.#checkV3Root(exchange, (isRoot) => decided(isRoot ? null : NEEDS_V3_ROOT));
+    } else if (exchange.header("authorization") === undefined && isProxied(exchange)) {
+      decided(NEEDS_V2_USER);
+    } else this.#identify(exchange, (user) => decided(user === null ? NEEDS_V2_USER : null));
+  }
+
   checkKey(exchange: HttpExchange, wish: KeyWish, decided: (isAllowed: boolean) => void): void {
     const { accounts } = this.#options;
     if (!accounts.isEnabled) {
       decided(true);
       return;
     }
-    if (exchange.header("authorization") === undefined) {
-      const user = this.#certificateUser(exchange);
-      if (user === null) {
+    this.#identify(exchange, (user) => {
+      if (user !== null) decided(this.#mayAccess(user, wish));
+      else if (exchange.header("authorization") !== undefined) decided(false);
+      else {
         const guest = accounts.role(GUEST);
-        // A guest's recursive requests need no pattern with a star.
+        // As in etcd, a guest's recursive requests do not need a wildcard pattern.
         decided(guest !== null && allows(guest, { ...wish, isRecursive: false }));
-      } else decided(this.#mayTouch(user, wish));
-      return;
-    }
-    this.#identify(exchange, (user) => decided(user !== null && this.#mayTouch(user, wish)));
+      }
+    });
   }
 
   /**
-   * For what only users with role root may do. Members and the log level are the v3 API's too: its
-   * accounts keep strangers out also while those of the v2 API are off. Their root counts then too:
-   * somebody must be able to set up the others.
+   * Checks for the root role. Membership and the log level also affect the v3 API, so v3
+   * authentication protects them even if v2 authentication is disabled. In that case a v3 root user is
+   * accepted as well, so that the v2 accounts can be set up.
    */
   checkRoot(exchange: HttpExchange, decided: (isAllowed: boolean) => void): void {
     const { accounts, member } = this.#options;
@@ -75,18 +98,14 @@ export class Access {
       decided(true);
       return;
     }
-    const isRoot = (user: User | null): boolean => user?.roles?.includes(ROOT) === true;
-    if (exchange.header("authorization") === undefined) {
-      decided(isRoot(this.#certificateUser(exchange)));
-      return;
-    }
     this.#identify(exchange, (user) => {
-      if (isRoot(user) || accounts.isEnabled) decided(isRoot(user));
+      const isRoot = user?.roles?.includes(ROOT) === true;
+      if (isRoot || accounts.isEnabled) decided(isRoot);
       else this.#checkV3Root(exchange, decided);
     });
   }
 
-  #mayTouch(user: User, wish: KeyWish): boolean {
+  #mayAccess(user: User, wish: KeyWish): boolean {
     const { accounts } = this.#options;
     return (user.roles ?? []).some((name) => {
       const role = accounts.role(name);
@@ -94,29 +113,39 @@ export class Access {
     });
   }
 
-  #certificateUser(exchange: HttpExchange): User | null {
-    const { accounts, trustsCertificates } = this.#options;
-    const name = trustsCertificates ? exchange.tlsCommonName : null;
-    return name === null ? null : accounts.user(name);
+  #certificateName(exchange: HttpExchange): string | null {
+    return this.#options.trustsCertificates ? exchange.tlsCommonName : null;
   }
 
-  /** The user whose name and password the request carries; null where they are not right. */
+  /** Finds the v2 user. The certificate is used only if there is no Authorization header. */
   #identify(exchange: HttpExchange, done: (user: User | null) => void): void {
-    const sent = credentialsOf(exchange.header("authorization") ?? "");
+    const { accounts } = this.#options;
+    const header = exchange.header("authorization");
+    if (header === undefined) {
+      const name = this.#certificateName(exchange);
+      done(name === null ? null : accounts.user(name));
+      return;
+    }
+    const sent = credentialsOf(header);
     if (sent === null) {
       done(null);
       return;
     }
-    const user = this.#options.accounts.user(sent.name);
+    const user = accounts.user(sent.name);
     this.#verify(exchange, sent.password, user?.password ?? "", (isRight) =>
       done(isRight ? user : null),
     );
   }
 
-  /** Whether the request carries name and password of a user of the v3 API with role root. */
   #checkV3Root(exchange: HttpExchange, done: (isRoot: boolean) => void): void {
     const { auth } = this.#options.member.store;
-    const sent = credentialsOf(exchange.header("authorization") ?? "");
+    const header = exchange.header("authorization");
+    if (header === undefined) {
+      const name = isProxied(exchange) ? null : this.#certificateName(exchange);
+      done(name !== null && auth.user(name)?.roles.includes(ROOT) === true);
+      return;
+    }
+    const sent = credentialsOf(header);
     if (sent === null) {
       done(false);
       return;
@@ -126,13 +155,13 @@ export class Access {
       return user?.roles.includes(ROOT) === true ? bytesToUtf8(user.password) : "";
     };
     const stored = rootPassword();
-    // Role and password may have been taken away meanwhile.
+    // The role or the password may change during the verification.
     this.#verify(exchange, sent.password, stored, (isRight) =>
       done(isRight && rootPassword() === stored),
     );
   }
 
-  /** @param hash - bcrypt's text; empty: nobody's password is right. */
+  /** @param hash - a bcrypt hash. No password matches an empty string. */
   #verify(
     exchange: HttpExchange,
     password: string,
@@ -163,11 +192,16 @@ export class Access {
       },
       (error: unknown) => {
         if (error instanceof RequestError) answerKeyError(exchange, error);
-        // A stored text that is no hash: nobody's password is right.
+        // The stored string is not a valid hash, so no password matches it.
         else done(false);
       },
     );
   }
+}
+
+/** The certificate of a forwarded request identifies the proxy, not the client. */
+function isProxied(exchange: HttpExchange): boolean {
+  return exchange.header("x-forwarded-for") !== undefined;
 }
 
 function allows({ role, permissions }: Role, { key, isWrite, isRecursive }: KeyWish): boolean {

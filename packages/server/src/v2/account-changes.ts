@@ -29,6 +29,7 @@ import {
   userPath,
 } from "./accounts.ts";
 import type { V2Member } from "./v2-member.ts";
+import type { WriteAdmission } from "./write-admission.ts";
 
 /** The text goes to the client; `status` is the HTTP status. */
 export class AccountError extends Error {
@@ -57,14 +58,17 @@ export interface RoleChange {
 /** How often a change starts over because another one came first. */
 const MAX_ATTEMPTS = 10;
 
-export class AccountChanges {
-  readonly #options: {
-    readonly member: V2Member;
-    readonly accounts: Accounts;
-    readonly passwords: Passwords;
-  };
+export interface AccountChangesOptions {
+  readonly member: V2Member;
+  readonly writes: Pick<WriteAdmission, "propose">;
+  readonly accounts: Accounts;
+  readonly passwords: Passwords;
+}
 
-  constructor(options: { member: V2Member; accounts: Accounts; passwords: Passwords }) {
+export class AccountChanges {
+  readonly #options: AccountChangesOptions;
+
+  constructor(options: AccountChangesOptions) {
     this.#options = options;
   }
 
@@ -235,7 +239,7 @@ export class AccountChanges {
   #send(request: KeyspaceRequest): Promise<KeyspaceOutcome> {
     return new Promise((resolve, reject) => {
       const change = { ...request, area: ACCOUNTS_ROOT } as const;
-      this.#options.member.proposeKeyspace(change, (error, outcome) => {
+      this.#options.writes.propose(change, (error, outcome) => {
         if (error === null) resolve(outcome);
         else reject(error);
       });

@@ -1,5 +1,6 @@
 /** `/v2/auth`: users, roles and the switch of the v2 API. docs/spec/v2-api.md 10. */
 
+import { RequestError } from "@kvorum/proto";
 import { memberIdText } from "@kvorum/store";
 import type { HttpExchange } from "../http/exchange.ts";
 import { notFound } from "../http/plain-answer.ts";
@@ -15,6 +16,7 @@ import {
   textField,
   textsField,
 } from "./json-fields.ts";
+import { limitStatuses } from "./key-errors.ts";
 import { allowsMethod, answerJson, answerMessage } from "./plain.ts";
 
 export interface AuthApiOptions {
@@ -199,7 +201,9 @@ export class AuthApi {
       run().catch((error: unknown) => {
         if (error instanceof AccountError) answerMessage(exchange, error.status, error.message);
         else if (error instanceof BadRequest) answerMessage(exchange, 400, error.message);
-        else answerMessage(exchange, 500, "Internal Server Error");
+        else if (error instanceof RequestError && error.code in limitStatuses) {
+          answerMessage(exchange, limitStatuses[error.code]!, error.message);
+        } else answerMessage(exchange, 500, "Internal Server Error");
       });
     });
   }

@@ -12,6 +12,7 @@ import type { Access } from "./access.ts";
 import { answerKeyError, KeyRequestError } from "./key-errors.ts";
 import { TOKEN_TTL_SECONDS } from "./limits.ts";
 import type { V2Member } from "./v2-member.ts";
+import type { WriteAdmission } from "./write-admission.ts";
 
 const DIRECTORY = "/discovery";
 const DEFAULT_SIZE = "3";
@@ -19,7 +20,11 @@ const DEFAULT_SIZE = "3";
 export function answerNewToken(
   exchange: HttpExchange,
   query: string,
-  { member, access }: { readonly member: V2Member; readonly access: Access },
+  {
+    member,
+    writes,
+    access,
+  }: { readonly member: V2Member; readonly writes: WriteAdmission; readonly access: Access },
 ): void {
   const size = new URLSearchParams(query).get("size") ?? DEFAULT_SIZE;
   if (!/^[1-9][0-9]{0,2}$/.test(size)) {
@@ -45,7 +50,7 @@ export function answerNewToken(
         exchange.respond(200, `${scheme}://${exchange.header("host") ?? ""}/v2/keys${key}`);
         return;
       }
-      member.proposeKeyspace(steps[step]!, (error, outcome) => {
+      writes.propose(steps[step]!, (error, outcome) => {
         if (error !== null) answerKeyError(exchange, error);
         else if (outcome instanceof KeyspaceError) answerKeyError(exchange, outcome);
         else carryOut(step + 1);

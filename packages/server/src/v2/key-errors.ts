@@ -4,7 +4,7 @@
  * docs/spec/v2-api.md 8.
  */
 
-import { errorTable, type RequestError } from "@kvorum/proto";
+import { type ErrorCode, errorTable, type RequestError } from "@kvorum/proto";
 import {
   type ByteText,
   byteTextJson,
@@ -36,6 +36,14 @@ const statuses: { readonly [code: number]: number } = {
   300: 500,
 };
 
+/** The v2 API has no error codes for limits, so only the status and the cause distinguish them. */
+export const limitStatuses: { readonly [Code in ErrorCode]?: number } = {
+  RequestTooLarge: 413,
+  MemoryExhausted: 503,
+  NoSpace: 507,
+  V2StoreFull: 507,
+};
+
 /** A request that is refused before the keyspace sees it. */
 export class KeyRequestError extends Error {
   override readonly name = "KeyRequestError";
@@ -61,7 +69,11 @@ export function answerKeyError(
   } else {
     const isTimeout = error.code === "ContextDeadlineExceeded";
     const reason = isTimeout ? errorTable.Timeout.text : error.message;
-    answer(exchange, { ...requestErrors.raftInternal, reason, index: 0 });
+    answer(
+      exchange,
+      { ...requestErrors.raftInternal, reason, index: 0 },
+      limitStatuses[error.code],
+    );
   }
 }
 
@@ -73,12 +85,13 @@ function causeOf(reason: ByteText): ByteText {
 function answer(
   exchange: HttpExchange,
   error: { code: number; message: string; reason: ByteText; index: number },
+  status = statuses[error.code] ?? 400,
 ): void {
   const cause = error.reason === "" ? "" : `,"cause":${byteTextJson(error.reason)}`;
   exchange.setHeader("Content-Type", "application/json");
   exchange.setHeader("X-Etcd-Index", String(error.index));
   exchange.respond(
-    statuses[error.code] ?? 400,
+    status,
     `{"errorCode":${error.code},"message":"${error.message}"${cause},"index":${error.index}}\n`,
   );
 }

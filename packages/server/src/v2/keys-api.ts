@@ -15,6 +15,7 @@ import {
   USER_ROOT,
 } from "@kvorum/store";
 import type { HttpExchange } from "../http/exchange.ts";
+import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { Access } from "./access.ts";
 import type { BodyReading } from "./body.ts";
 import { Form, FormError } from "./form.ts";
@@ -25,12 +26,14 @@ import { answerListing } from "./listing-answer.ts";
 import { allowsMethod } from "./plain.ts";
 import type { V2Member } from "./v2-member.ts";
 import { type Delivery, WatchAnswer } from "./watch-answer.ts";
+import type { WriteAdmission } from "./write-admission.ts";
 
 const METHODS = ["HEAD", "GET", "PUT", "POST", "DELETE"];
 const FORM_TYPE = /^\s*application\/x-www-form-urlencoded\s*(;|$)/i;
 
 export interface KeysApiOptions {
   readonly member: V2Member;
+  readonly writes: WriteAdmission;
   readonly access: Access;
   readonly bodies: BodyReading;
   readonly timers: Timers;
@@ -109,13 +112,13 @@ export class KeysApi {
   }
 
   #carryOut(exchange: HttpExchange, request: KeyRequest): void {
-    const { member } = this.#options;
+    const { member, writes } = this.#options;
     if (request.change !== null) {
       let isWanted = true;
       exchange.onGone(() => {
         isWanted = false;
       });
-      member.proposeKeyspace(
+      writes.propose(
         request.change,
         (error, outcome) => {
           if (error !== null) answerKeyError(exchange, error);
@@ -150,12 +153,16 @@ export class KeysApi {
           isSorted: request.isSorted,
         }),
       headers: () => this.#headers(),
+      admits: (sizeBytes) => member.heap.admits("data", sizeBytes),
     });
     if (!isLong) this.#respond(exchange, store.keyspace.get(request.path, request), request);
   }
 
   #watch(exchange: HttpExchange, request: KeyRequest): void {
-    const { keyspace } = this.#options.member.store;
+    const { heap, store } = this.#options.member;
+    const { keyspace } = store;
+    const costBytes = HEAP_COSTS.v2Watcher + request.path.length;
+    if (!heap.admits("watcher", costBytes)) throw new RequestError("MemoryExhausted");
     const watch = new WatchAnswer(exchange, {
       path: request.path,
       isRecursive: request.isRecursive,

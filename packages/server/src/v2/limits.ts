@@ -1,22 +1,27 @@
-/** Bounds of the v2 API. Sizes are bytes, times milliseconds. */
+/** Limits of the v2 API. Sizes are in bytes and times in milliseconds. */
 
-/** Body of a request; a larger one is refused. */
+/** The maximum size of an encoded request body. --max-request-bytes limits the decoded write. */
 export const MAX_BODY_BYTES = 10 << 20;
-/** Parameters of a form, empty ones included; one with more is refused. */
+/** The maximum number of form parameters, including empty ones. */
 export const MAX_FORM_PAIRS = 10_000;
-/** A longer body is read as a form between other work. */
+/** Longer forms are parsed incrementally. */
 export const SHORT_FORM_CHARS = 64 * 1024;
-/** Bodies of all requests that are being read at one time; beyond, the client that sends most gets 503. */
+/** The total size of all incomplete bodies. Above it, the client that has sent the most gets 503. */
 export const MAX_BODIES_BYTES = 256 << 20;
-/** A body that makes no progress for this long ends the connection. */
+/** The connection is closed if a request body makes no progress for this long. */
 export const BODY_STALL_MS = 30_000;
-/** A client that takes nothing of a long listing for this long is cut. */
+/** The connection is closed if the client reads nothing of a long listing for this long. */
 export const OUTPUT_STALL_MS = 60_000;
-/** Events that wait for a watcher which does not read; at the limit its stream ends. */
+/** The maximum number of events queued for a slow watcher. At the limit its stream is closed. */
 export const MAX_WAITING_EVENTS = 100;
-/** Parts of a key: Go members read no snapshot with much deeper trees. */
+/** The maximum number of path segments. Go members cannot read snapshots with much deeper trees. */
 export const MAX_KEY_PARTS = 1000;
-/** Seconds that a discovery token lives: the members of a new cluster are started by people. */
+/** The TTL of a discovery token. It is long because the members may be started manually. */
 export const TOKEN_TTL_SECONDS = 7 * 24 * 3600;
-/** Passwords remembered as verified; beyond, all are forgotten and verified again. */
+/** The size of the cache of verified passwords. The cache is cleared when it is full. */
 export const MAX_VERIFIED_PASSWORDS = 10_000;
+/**
+ * The share of the heap limit that the v2 store may use. It is small because a snapshot or a recursive
+ * listing temporarily holds further copies of the data.
+ */
+export const V2_HEAP_SHARE = 1 / 8;

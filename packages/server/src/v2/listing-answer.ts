@@ -21,6 +21,8 @@ export interface ListingAnswerOptions {
   readonly render: (write: (piece: string) => void) => Generator<void, void> | null;
   /** Asked once, at the moment that the listing shows. */
   readonly headers: () => readonly (readonly [name: string, value: string])[];
+  /** Whether there is memory for the next chunk. If not, the request fails. Defaults to true. */
+  readonly admits?: (sizeBytes: number) => boolean;
 }
 
 /** False where the answer is short: then nothing is answered. */
@@ -31,7 +33,10 @@ export function answerListing(exchange: HttpExchange, options: ListingAnswerOpti
     pieces.push(piece);
     sizeBytes += Buffer.byteLength(piece);
   };
-  const rendering = options.render(write);
+  const rendering = options.render((piece) => {
+    if (options.admits?.(piece.length) === false) throw new RequestError("MemoryExhausted");
+    write(piece);
+  });
   if (rendering === null) return false;
   const headers = options.headers();
   const cancel = options.jobs.run(
@@ -45,7 +50,7 @@ export function answerListing(exchange: HttpExchange, options: ListingAnswerOpti
       else send(exchange, pieces, { status, timers });
     },
     (error) => {
-      // The member stops, or takes over another's state.
+      // The heap is full, or the member is stopping or installing a snapshot.
       if (!(error instanceof RequestError)) throw error;
       answerKeyError(exchange, error);
     },

@@ -1,6 +1,6 @@
 /**
- * The v2 API, for programs written for etcd 2: everything below `/v2/` on client listeners. It has
- * its own keys, accounts and switch, and shares members, log and leader with the v3 API.
+ * The v2 API: everything below `/v2/` on client listeners. It has its own keys, accounts and
+ * authentication setting, and shares the membership and the Raft log with the v3 API.
  */
 
 import { bytesToLatin1, type Scheduler, type Timers, utf8ToBytes } from "@kvorum/base";
@@ -16,19 +16,21 @@ import { Accounts } from "./accounts.ts";
 import { AuthApi } from "./auth-api.ts";
 import { BodyReading } from "./body.ts";
 import { answerNewToken } from "./discovery-tokens.ts";
+import { answerKeyError, KeyRequestError } from "./key-errors.ts";
 import { KeysApi } from "./keys-api.ts";
 import { answerLogLevel } from "./log-level.ts";
 import { MembersApi } from "./members-api.ts";
-import { allowsMethod } from "./plain.ts";
+import { allowsMethod, answerMessage } from "./plain.ts";
 import { StatsApi } from "./stats-api.ts";
 import type { V2Member } from "./v2-member.ts";
+import { WriteAdmission } from "./write-admission.ts";
 
 /** The patterns under which `V2Api.handle` is mounted. */
 export const V2_ROUTES: readonly string[] = ["/v2/", "/config/local/log", "/new"];
 
 export interface V2ApiOptions {
   readonly member: V2Member;
-  /** Of the member. */
+  /** The member's name. */
   readonly name: string;
   readonly appends: AppendStatistics;
   readonly passwords: Passwords;
@@ -37,9 +39,12 @@ export interface V2ApiOptions {
   readonly logger: { level: LogLevel };
   /** --client-cert-auth. */
   readonly trustsCertificates: boolean;
+  /** --enable-v2=true was set explicitly. */
+  readonly isV2Explicit: boolean;
 }
 
 export class V2Api {
+  readonly #access: Access;
   readonly #keys: KeysApi;
   readonly #members: MembersApi;
   readonly #stats: StatsApi;
@@ -52,9 +57,12 @@ export class V2Api {
     const accounts = new Accounts(member.store.keyspace);
     const access = new Access({ ...options, accounts });
     const bodies = new BodyReading(options.timers);
-    const changes = new AccountChanges({ member, accounts, passwords });
+    const writes = new WriteAdmission(member);
+    const changes = new AccountChanges({ member, writes, accounts, passwords });
+    this.#access = access;
     this.#keys = new KeysApi({
       member,
+      writes,
       access,
       bodies,
       timers: options.timers,
@@ -63,18 +71,31 @@ export class V2Api {
     this.#members = new MembersApi({ member, access, bodies, timers: options.timers });
     this.#stats = new StatsApi(options);
     this.#auth = new AuthApi({ accounts, access, changes, bodies, clusterId: member.clusterId });
-    this.#newToken = (exchange, query) => answerNewToken(exchange, query, { member, access });
+    this.#newToken = (exchange, query) =>
+      answerNewToken(exchange, query, { member, writes, access });
     this.#logLevel = (exchange) =>
       answerLogLevel(exchange, { access, bodies, logger: options.logger });
   }
 
-  /** @param path - decoded and clean; matches one of `V2_ROUTES`. */
+  /** @param path - decoded and normalized. It matches one of `V2_ROUTES`. */
   handle(exchange: HttpExchange, path: string, query: string): void {
-    this.#stats.noteLeader();
     exchange.answersHalfClosed = true;
+    this.#access.checkEntry(exchange, (denial) => {
+      if (denial === null) {
+        this.#route(exchange, path, query);
+        return;
+      }
+      exchange.setHeader("WWW-Authenticate", 'Basic realm="etcd"');
+      if (isKeysPath(path)) answerKeyError(exchange, new KeyRequestError("unauthorized", denial));
+      else answerMessage(exchange, 401, denial);
+    });
+  }
+
+  #route(exchange: HttpExchange, path: string, query: string): void {
+    this.#stats.noteLeader();
     const { target } = exchange;
-    if (path === "/v2/keys" || path.startsWith("/v2/keys/")) {
-      // Keys are bytes: what the router decoded as text is read again, and cut at the same place.
+    if (isKeysPath(path)) {
+      // Keys are bytes, but the router decoded the path as UTF-8, so it is decoded again here.
       const key = cleanPath(pathBytesOf(target)).slice("/v2/keys".length);
       this.#keys.handle(exchange, key, bytesOf(query));
     } else if (path === "/v2/members" || path.startsWith("/v2/members/")) {
@@ -91,10 +112,14 @@ export class V2Api {
     } else notFound(exchange);
   }
 
-  /** Ends the watches. */
+  /** Closes all watches. */
   close(): void {
     this.#keys.close();
   }
+}
+
+function isKeysPath(path: string): boolean {
+  return path === "/v2/keys" || path.startsWith("/v2/keys/");
 }
 
 function bytesOf(text: string): string {

@@ -19,13 +19,16 @@ export interface V2Member
     | "isReconfigurationStrict"
     | "reconfigurationView"
     | "status"
+    | "heap"
+    | "maxRequestBytes"
+    | "admitWrite"
   > {
   readonly clusterId: bigint;
   /** How long a request may wait for the cluster. */
   readonly requestTimeoutMs: number;
   /** Long work in short slices. */
   readonly jobs: { readonly run: RunSliced };
-  /** Proposes a request of the v2 API and calls back once: with what it did, or why it did not. */
+  /** Proposes a v2 request and calls back once. It checks no limits; see WriteAdmission. */
   proposeKeyspace(
     request: KeyspaceRequest,
     settled: (

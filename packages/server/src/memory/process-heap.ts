@@ -1,0 +1,49 @@
+/** The V8 heap of this process. */
+
+import { getHeapStatistics } from "node:v8";
+import { measureMemory } from "node:vm";
+import type { Heap } from "./heap-budget.ts";
+
+const MIB = 2 ** 20;
+/** V8 reserves three semi-spaces for the young generation. */
+const SEMI_SPACES = 3;
+/** The largest default semi-space size among the supported Node.js versions. */
+const MAX_DEFAULT_SEMI_SPACE_MIB = 64;
+
+/** The Node.js options of this process, in increasing order of precedence. */
+export function nodeOptions(): readonly string[] {
+  return [...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/), ...process.execArgv];
+}
+
+/** The effective value of a numeric V8 flag such as `max-old-space-size`, or null if it is unset. */
+export function v8FlagValue(options: readonly string[], name: string): number | null {
+  const prefix = `--${name}=`;
+  const option = options
+    .map((text) => text.replaceAll("_", "-").replaceAll('"', ""))
+    .findLast((text) => text.startsWith(prefix));
+  const value = Number(option?.slice(prefix.length));
+  return value > 0 ? value : null;
+}
+
+/**
+ * The limit of the old generation, which holds all long-lived state. V8 reports only the sum of both
+ * generations, so the young one is subtracted. Without flags its size is a conservative guess.
+ */
+export function oldGenerationBytes(heapSizeLimit: number, options: readonly string[]): number {
+  const oldMib = v8FlagValue(options, "max-old-space-size");
+  const semiMib = v8FlagValue(options, "max-semi-space-size");
+  // An application may have changed NODE_OPTIONS for its child processes, so V8's figure is a cap.
+  if (oldMib !== null && oldMib * MIB < heapSizeLimit) return oldMib * MIB;
+  const youngBytes = SEMI_SPACES * (semiMib ?? MAX_DEFAULT_SEMI_SPACE_MIB) * MIB;
+  return Math.max(heapSizeLimit - youngBytes, heapSizeLimit / 2);
+}
+
+export function processHeap(): Heap {
+  return {
+    limitBytes: oldGenerationBytes(getHeapStatistics().heap_size_limit, nodeOptions()),
+    usedBytes: () => getHeapStatistics().used_heap_size,
+    // This is the only public API that starts an incremental collection. A blocking collection of a
+    // large heap takes longer than an election timeout.
+    collect: async () => void (await measureMemory({ execution: "eager" })),
+  };
+}

@@ -1,0 +1,37 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { HttpExchange } from "../http/exchange.ts";
+import { Access, type AccessOptions } from "./access.ts";
+
+function isAdmitted(request: {
+  commonName: string;
+  hasV2Auth: boolean;
+  isProxied?: boolean;
+  trustsCertificates?: boolean;
+}): boolean {
+  const { commonName, hasV2Auth, isProxied = false, trustsCertificates = true } = request;
+  const user = (name: string) => ({ roles: name === "admin" ? ["root"] : [] });
+  const access = new Access({
+    accounts: { isEnabled: hasV2Auth, user: (name: string) => (name === "admin" ? {} : null) },
+    member: { store: { auth: { isEnabled: true, user } } },
+    trustsCertificates,
+  } as unknown as AccessOptions);
+  const exchange = {
+    tlsCommonName: commonName,
+    header: (name: string) => (isProxied && name === "x-forwarded-for" ? "192.0.2.1" : undefined),
+  } as HttpExchange;
+  const denials: (string | null)[] = [];
+  access.checkEntry(exchange, (denial) => denials.push(denial));
+  assert.equal(denials.length, 1);
+  return denials[0] === null;
+}
+
+for (const hasV2Auth of [false, true]) {
+  test(`a certificate admits its user, but not a proxy's clients (v2 auth: ${hasV2Auth})`, () => {
+    const admin = { commonName: "admin", hasV2Auth };
+    assert.equal(isAdmitted(admin), true);
+    assert.equal(isAdmitted({ ...admin, commonName: "app" }), false);
+    assert.equal(isAdmitted({ ...admin, isProxied: true }), false);
+    assert.equal(isAdmitted({ ...admin, trustsCertificates: false }), false);
+  });
+}

@@ -1,0 +1,70 @@
+/**
+ * Applies the request size limit, the quota, the NOSPACE alarm and the memory limits to v2 writes.
+ * The checks run before a write is proposed. Go members apply every v2 entry unconditionally, so
+ * rejecting one during apply would make the members diverge.
+ *
+ * Deletes and TTL refreshes add no data and are always admitted, like their v3 counterparts.
+ */
+
+import { RequestError } from "@kvorum/proto";
+import type { KeyspaceRequest } from "@kvorum/store";
+import { V2_HEAP_SHARE } from "./limits.ts";
+import type { V2Member } from "./v2-member.ts";
+
+type Member = Pick<
+  V2Member,
+  "store" | "heap" | "maxRequestBytes" | "admitWrite" | "proposeKeyspace"
+>;
+
+export class WriteAdmission {
+  readonly #member: Member;
+  /** The growth of the writes that were admitted and have not completed yet. */
+  #pendingBytes = 0;
+
+  constructor(member: Member) {
+    this.#member = member;
+  }
+
+  /** Proposes the request if it is within the limits. Otherwise calls `settled` with the error. */
+  readonly propose: V2Member["proposeKeyspace"] = (request, settled, isWanted) => {
+    const member = this.#member;
+    if (request.method === "DELETE" || request.isRefresh === true) {
+      member.proposeKeyspace(request, settled, isWanted);
+      return;
+    }
+    const { path = "", value = "" } = request;
+    // POST creates a child of the path. Its generated name is short enough to ignore.
+    const target = request.method === "POST" ? `${path}/\0` : path;
+    const growthBytes = Math.max(0, member.store.keyspace.growthOf(target, value));
+    const error = this.#check(request, growthBytes);
+    if (error !== null) {
+      settled(error, null);
+      return;
+    }
+    this.#pendingBytes += growthBytes;
+    member.proposeKeyspace(
+      request,
+      (...outcome) => {
+        this.#pendingBytes -= growthBytes;
+        settled(...outcome);
+      },
+      isWanted,
+    );
+  };
+
+  #check(request: KeyspaceRequest, growthBytes: number): RequestError | null {
+    const member = this.#member;
+    const { store, heap } = member;
+    const { path = "", value = "", previousValue = "" } = request;
+    const requestBytes = path.length + value.length + previousValue.length;
+    if (requestBytes > member.maxRequestBytes) return new RequestError("RequestTooLarge");
+    if (store.alarms.hasNoSpace) return new RequestError("NoSpace");
+    if (growthBytes > 0) {
+      const sizeBytes = store.keyspace.sizeBytes + this.#pendingBytes + growthBytes;
+      if (sizeBytes > heap.limitBytes * V2_HEAP_SHARE) return new RequestError("V2StoreFull");
+      if (!heap.admits("data", growthBytes)) return new RequestError("MemoryExhausted");
+    }
+    // The backend stores both the node and its history event.
+    return member.admitWrite(growthBytes + requestBytes) ? null : new RequestError("NoSpace");
+  }
+}
