@@ -3,9 +3,13 @@
  * the environment describe.
  */
 
+import { sizeHeap } from "./process/heap-size.ts";
 import { standardStreams } from "./process/standard-streams.ts";
 import { serve } from "./serve.ts";
 import { subcommandOf } from "./subcommands.ts";
+
+// First, because it may execute this program again with the same environment and umask.
+sizeHeap();
 
 // Whatever this process creates is for its own user alone, but for log files: others collect those.
 const callersMask = process.umask(0o077);

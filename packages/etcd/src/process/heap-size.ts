@@ -1,0 +1,90 @@
+/**
+ * Sizes the V8 heap for the container's memory limit. By default V8 uses half of the limit and at most
+ * 4 GiB, and the young generation that bin/etcd requests is too large for a small container.
+ *
+ * V8 fixes these sizes at startup, so the process executes itself again with the right flags. It keeps
+ * its process ID. Without a memory limit or a small explicit heap, nothing is executed.
+ */
+
+import { readFileSync } from "node:fs";
+import { totalmem } from "node:os";
+import { nodeOptions, replaceProcess, v8FlagValue } from "@kvorum/server";
+import { cgroupMemoryLimit } from "./memory-limit.ts";
+
+const MIB = 2 ** 20;
+/** The rest is for the runtime, the young generation, the key index, buffers and the page cache. */
+const OLD_GENERATION_SHARE = 5 / 8;
+const MIN_OLD_MIB = 48;
+/** Keeps young garbage small compared with the thresholds of the server's HeapBudget. */
+const OLD_PER_SEMI_SPACE = 16;
+/** The semi-space sizes that bin/etcd requests. */
+const MIN_SEMI_MIB = 8;
+const MAX_SEMI_MIB = 64;
+
+export interface HeapFlags {
+  /** Empty if the operator has sized the heap or there is no memory limit. */
+  readonly old: readonly string[];
+  /** Empty if the young generation is small enough already. */
+  readonly young: readonly string[];
+}
+
+/** The flags that are missing from `options` for a memory limit, which may be Infinity. */
+export function missingHeapFlags(limitBytes: number, options: readonly string[]): HeapFlags {
+  const isSized = options.some((text) => /^"?--max[-_](old[-_]space|heap)[-_]size/.test(text));
+  const fittingMib =
+    isSized || !Number.isFinite(limitBytes)
+      ? null
+      : Math.max(MIN_OLD_MIB, Math.floor((limitBytes * OLD_GENERATION_SHARE) / MIB));
+  const oldMib = fittingMib ?? v8FlagValue(options, "max-old-space-size");
+  if (oldMib === null) return { old: [], young: [] };
+  // V8 rounds the size of a semi-space up to a power of two.
+  const semiMib = 2 ** Math.max(0, Math.floor(Math.log2(oldMib / OLD_PER_SEMI_SPACE)));
+  const isTooLarge = (v8FlagValue(options, "max-semi-space-size") ?? MAX_SEMI_MIB) > semiMib;
+  return {
+    old: fittingMib === null ? [] : [`--max-old-space-size=${fittingMib}`],
+    young: isTooLarge
+      ? [
+          `--min-semi-space-size=${Math.min(MIN_SEMI_MIB, semiMib)}`,
+          `--max-semi-space-size=${semiMib}`,
+        ]
+      : [],
+  };
+}
+
+/**
+ * Does not return if the heap needs other sizes. If the process cannot be replaced, it continues with
+ * V8's defaults, which admission control protects just as well. Call this before any other work.
+ */
+export function sizeHeap(): void {
+  if (process.platform !== "linux") return;
+  const limitBytes = cgroupMemoryLimit(readIfPossible);
+  const { old, young } = missingHeapFlags(
+    limitBytes < totalmem() ? limitBytes : Number.POSITIVE_INFINITY,
+    nodeOptions(),
+  );
+  if (old.length + young.length === 0 || usesInheritedDescriptors()) return;
+  // A single executable takes no Node.js flags on its command line.
+  const flags = process.getBuiltinModule("node:sea").isSea() ? [] : young;
+  if (old.length + flags.length === 0) return;
+  const options = [process.env["NODE_OPTIONS"] ?? "", ...old].join(" ").trim();
+  replaceProcess([process.execPath, ...process.execArgv, ...flags, ...process.argv.slice(1)], {
+    ...process.env,
+    NODE_OPTIONS: options,
+  });
+}
+
+/** Node.js marks inherited descriptors close-on-exec, so only the standard streams would survive. */
+function usesInheritedDescriptors(): boolean {
+  const settings = Object.entries(process.env).filter(([name]) => name.startsWith("ETCD_"));
+  const values = [...process.argv, ...settings.map(([, value]) => value ?? "")];
+  return process.send !== undefined || values.some((text) => /\/(dev|self)\/fd\//.test(text));
+}
+
+function readIfPossible(path: string): string | null {
+  try {
+    return readFileSync(path, "latin1");
+  } catch {
+    // Most of the candidate files do not exist, and a sandbox may hide all of them.
+    return null;
+  }
+}

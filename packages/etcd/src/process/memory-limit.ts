@@ -1,0 +1,30 @@
+/** The memory limit that Linux control groups impose on this process. */
+
+import { posix } from "node:path";
+
+const V1_ROOT = "/sys/fs/cgroup/memory";
+const V2_ROOT = "/sys/fs/cgroup";
+
+/**
+ * The smallest limit of the process's cgroup and its ancestors in bytes, or Infinity if there is none.
+ * `process.constrainedMemory()` ignores the ancestors, such as a systemd slice.
+ * @param read - returns the contents of a file, or null if it cannot be read.
+ */
+export function cgroupMemoryLimit(read: (path: string) => string | null): number {
+  let limitBytes = Number.POSITIVE_INFINITY;
+  for (const line of (read("/proc/self/cgroup") ?? "").split("\n")) {
+    const [, controllers = "", group] = /^\d+:([^:]*):(\/.*)$/.exec(line) ?? [];
+    const isV2 = controllers === "";
+    if (group === undefined || !(isV2 || controllers.split(",").includes("memory"))) continue;
+    const files = isV2 ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"];
+    // A container may see the host's path for a cgroup that is mounted at the root.
+    for (let path = posix.normalize(group); ; path = posix.dirname(path)) {
+      for (const file of files) {
+        const value = Number(read(posix.join(isV2 ? V2_ROOT : V1_ROOT, path, file)));
+        if (value > 0) limitBytes = Math.min(limitBytes, value);
+      }
+      if (path === "/") break;
+    }
+  }
+  return limitBytes;
+}
