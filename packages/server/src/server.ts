@@ -37,12 +37,12 @@ import { logSettings } from "./config/settings-log.ts";
 import { ExtensionRuntime } from "./extensions/extension-runtime.ts";
 import { Http2Exchange } from "./http/http2-exchange.ts";
 import { notFound } from "./http/plain-answer.ts";
-import { memberProbe } from "./http/probe.ts";
 import { RouteTable } from "./http/route-table.ts";
 import { createHttpEdges, type HttpEdges, type HttpEdgesOptions } from "./http-edges.ts";
 import type { ClientListener } from "./listeners/client-listener.ts";
 import { createListeners, type Listeners } from "./listeners/listeners.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
+import { memberProbe } from "./member/probe.ts";
 import { createServerMetrics } from "./metrics/families.ts";
 import { GrpcMetrics } from "./metrics/grpc-metrics.ts";
 import { watchLoop } from "./metrics/loop-watch.ts";
@@ -54,11 +54,11 @@ import {
 import { wireMetrics } from "./metrics-wiring.ts";
 import { type OpenedMember, openMember } from "./open-member.ts";
 import { lockMappedFile, SystemCallError } from "./process/c-library.ts";
+import { PANIC_EXIT_CODE, StartRefused } from "./process/start-refused.ts";
 import type { Ports } from "./server-ports.ts";
 import { createServices } from "./services/index.ts";
 import { CallLog } from "./services/slow-calls.ts";
 import { shutDown } from "./shutdown.ts";
-import { PANIC_EXIT_CODE, StartRefused } from "./start-refused.ts";
 import { createTls, type MemberTls, type TlsPorts, TlsRefused } from "./tls/create-tls.ts";
 import { V2_ROUTES, V2Api } from "./v2/v2-api.ts";
 

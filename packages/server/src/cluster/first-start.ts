@@ -12,8 +12,8 @@ import { type FileSystem, NodeFileSystem, Wal } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import type { ResolveHost } from "../config/initial-cluster.ts";
 import type { ServerConfig } from "../config/server-config.ts";
+import { StartRefused } from "../process/start-refused.ts";
 import type { Ports } from "../server-ports.ts";
-import { StartRefused } from "../start-refused.ts";
 import type { MemberTls } from "../tls/create-tls.ts";
 import { decideBootstrap, unfinishedBootstrap } from "./bootstrap.ts";
 import {

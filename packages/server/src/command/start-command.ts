@@ -35,7 +35,7 @@ import { ignoredTlsWarnings, startRefusal } from "../config/start-checks.ts";
 import { unsupportedRefusal } from "../config/unsupported.ts";
 import type { Extension } from "../extensions/extension.ts";
 import { flagsOf, validateExtensions } from "../extensions/settings.ts";
-import { type Platform, supportedArchitectures, versionText } from "../version.ts";
+import { type Platform, supportedArchitectures, versionText } from "../process/version.ts";
 import { flagsText, usageText } from "./help.ts";
 
 /** The program's surroundings; main.ts gives the real ones. */

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { formatDuration, withoutUrlPasswords } from "@kvorum/base";
 import { SERVER_VERSION } from "@kvorum/member";
 import type { Logger } from "@kvorum/telemetry";
-import { GIT_SHA, goArchitecture } from "../version.ts";
+import { GIT_SHA, goArchitecture } from "../process/version.ts";
 import type { ServerConfig } from "./server-config.ts";
 import type { ServerUrl } from "./server-url.ts";
 import { parseCompactionRetention } from "./start-checks.ts";

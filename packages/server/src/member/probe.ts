@@ -2,8 +2,8 @@
 
 import { etcdserverpb } from "@kvorum/proto";
 import { roleNames } from "@kvorum/raft";
-import type { GrpcMember } from "../member/grpc-member.ts";
-import type { AlarmKind, MemberProbe, RaftProgress, RaftStatus } from "./member-probe.ts";
+import type { AlarmKind, MemberProbe, RaftProgress, RaftStatus } from "../http/member-probe.ts";
+import type { GrpcMember } from "./grpc-member.ts";
 
 const alarmKinds: { readonly [alarm: number]: AlarmKind } = {
   [etcdserverpb.AlarmType.NOSPACE]: "NOSPACE",
