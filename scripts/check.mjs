@@ -3,7 +3,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { builtinModules } from "node:module";
-import { basename, dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative, sep } from "node:path";
 import { checkDocuments } from "./check-documents.mjs";
 import { citationFindings } from "./citations.mjs";
 import { fileCircles, folderCircles } from "./import-circles.mjs";
@@ -86,6 +86,16 @@ const layers = {
     ],
   },
 };
+/**
+ * The folders of a package, lowest first. A file may import from its own and from earlier folders. Files at
+ * the top level connect the folders: they may import from all of them, and no folder may import them.
+ */
+const folderLayers = {
+  server: [
+    ...["process", "config", "memory", "metrics", "auth", "tls", "cluster", "listeners"],
+    ...["services", "http", "gateway", "v2", "member", "extensions", "command"],
+  ],
+};
 /** Only tests may import these. */
 const testOnly = new Set(["testkit", "bench", "sim"]);
 /** A folder that is pure though its package is not. */
@@ -137,6 +147,23 @@ const withoutComments = (text) =>
   text
     .replace(/\/\*[\s\S]*?\*\//g, (c) => c.replace(/[^\n]/g, " "))
     .replace(/(^|[^:"'`])\/\/[^\n]*/g, "$1");
+
+function checkFolderLayers(source, folders, imports) {
+  const layerOf = (file) => {
+    const [first, second] = relative(source, file).split(sep);
+    return second === undefined ? folders.length : folders.indexOf(first);
+  };
+  for (const [file, targets] of imports) {
+    if (isTest(file)) continue;
+    if (layerOf(file) < 0) {
+      report(file, "its folder is missing from folderLayers in scripts/check.mjs");
+      continue;
+    }
+    for (const target of targets.filter((one) => layerOf(one) > layerOf(file))) {
+      report(file, `imports ${relative(source, target)} from a higher layer`);
+    }
+  }
+}
 
 for (const name of readdirSync(join(root, "packages"))) {
   const folder = join(root, "packages", name);
@@ -237,6 +264,8 @@ for (const name of readdirSync(join(root, "packages"))) {
     const places = samples.map((file) => relative(join(folder, "src"), file)).join(" and ");
     report(folder, `${one} and ${other} import each other: see ${places}`);
   }
+
+  if (name in folderLayers) checkFolderLayers(join(folder, "src"), folderLayers[name], imports);
 
   // Entry points: the index, programs, what package.json exports, and programs started by name.
   const exported = Object.values(manifest.exports ?? {}).map((entry) =>

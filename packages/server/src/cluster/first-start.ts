@@ -4,6 +4,7 @@
  */
 
 import { resolve } from "node:path";
+import type { EventLoop } from "@kvorum/base";
 import { wakefulTimers } from "@kvorum/http2";
 import type { Bootstrap } from "@kvorum/member";
 import type { AddressBook } from "@kvorum/names";
@@ -13,10 +14,10 @@ import type { Logger } from "@kvorum/telemetry";
 import type { ResolveHost } from "../config/initial-cluster.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { StartRefused } from "../process/start-refused.ts";
-import type { Ports } from "../server-ports.ts";
 import type { MemberTls } from "../tls/create-tls.ts";
 import { decideBootstrap, unfinishedBootstrap } from "./bootstrap.ts";
 import {
+  type Discover,
   type DiscoveredCluster,
   type DiscoveryPorts,
   isDiscoveryAskedFor,
@@ -24,11 +25,16 @@ import {
 } from "./discovery.ts";
 import { patientResolver } from "./patient-resolver.ts";
 
+interface FirstStartDependencies extends EventLoop {
+  readonly discover?: Discover;
+  readonly storage?: { readonly fileSystem: FileSystem };
+}
+
 /** Who the member is where it has no data; null where its log says so. */
 export async function bootstrapOf(
   config: ServerConfig,
   logger: Logger,
-  ports: Ports,
+  ports: FirstStartDependencies,
   { tls, names }: { readonly tls: MemberTls; readonly names: AddressBook },
 ): Promise<Bootstrap | null> {
   if (hasWal(config, ports)) {
@@ -67,7 +73,7 @@ export async function bootstrapOf(
 /** The cluster to bootstrap or join: as the settings have it, or as it is discovered. */
 async function membersOf(
   config: ServerConfig,
-  ports: Pick<Ports, "discover"> & DiscoveryPorts,
+  ports: Pick<FirstStartDependencies, "discover"> & DiscoveryPorts,
 ): Promise<DiscoveredCluster> {
   if (!isDiscoveryAskedFor(config)) return config;
   if (ports.discover === undefined) {
@@ -79,13 +85,13 @@ async function membersOf(
 }
 
 /** There is a log, so that the member has run here before. */
-export function hasWal(config: ServerConfig, ports: Ports): boolean {
+export function hasWal(config: ServerConfig, ports: FirstStartDependencies): boolean {
   return Wal.exists(logPlace(config, ports));
 }
 
 function logPlace(
   config: ServerConfig,
-  { storage }: Ports,
+  { storage }: FirstStartDependencies,
 ): { readonly fileSystem: FileSystem; readonly directory: string } {
   const directory =
     config.walDir === "" ? resolve(config.dataDir, "member", "wal") : resolve(config.walDir);

@@ -2,9 +2,9 @@
 
 import type { AutoCompactionPolicy } from "@kvorum/member";
 import { SERVER_VERSION } from "@kvorum/member";
-import type { MemberSettings } from "../member/grpc-member.ts";
-import type { ServerConfig } from "./server-config.ts";
-import { parseCompactionRetention } from "./start-checks.ts";
+import type { ServerConfig } from "../config/server-config.ts";
+import { parseCompactionRetention } from "../config/start-checks.ts";
+import type { MemberSettings } from "./grpc-member.ts";
 
 export function toMemberSettings(config: ServerConfig): MemberSettings {
   return {
