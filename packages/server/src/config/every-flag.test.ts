@@ -42,7 +42,7 @@ const users = sourceOf(
   ["server-config.ts", "settings-log.ts", "member-settings.ts", "flags.ts", "feature-gates.ts"],
 );
 const member = sourceOf(["member"], ["member-options.ts"]);
-const handedOn = readFileSync(join(packages, "server/src/config/member-settings.ts"), "utf8");
+const handedOn = readFileSync(join(packages, "server/src/member/member-settings.ts"), "utf8");
 
 const mentions = (source: string, word: string): boolean =>
   new RegExp(`\\b${word}\\b`).test(source);
