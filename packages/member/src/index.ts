@@ -2,7 +2,6 @@
 
 export { OutdatedRelease } from "./cluster/cluster-version.ts";
 export { MemberRemoved } from "./cluster/departure.ts";
-export { type ExportedDatabase, isExportFile } from "./disk/database-export.ts";
 export type {
   KeyspaceSettled,
   KeyspaceWriting,
@@ -12,12 +11,8 @@ export type {
   Membership,
   Proposing,
   Reading,
-} from "./interfaces.ts";
-export { type EntryPhases, EntryTimes } from "./log/entry-times.ts";
-export type { Waiter } from "./log/pending-requests.ts";
-export { RequestIds } from "./log/request-ids.ts";
-export { Member, type MemberEvents, type MemberStatus } from "./member.ts";
-export type { MemberMetrics } from "./member-metrics.ts";
+} from "./common/interfaces.ts";
+export type { MemberMetrics } from "./common/member-metrics.ts";
 export {
   type Bootstrap,
   type BootstrapMember,
@@ -27,7 +22,12 @@ export {
   type MemberSettings,
   type MemberWorld,
   SERVER_VERSION,
-} from "./member-options.ts";
+} from "./common/member-options.ts";
+export { type ExportedDatabase, isExportFile } from "./disk/database-export.ts";
+export { type EntryPhases, EntryTimes } from "./log/entry-times.ts";
+export type { Waiter } from "./log/pending-requests.ts";
+export { RequestIds } from "./log/request-ids.ts";
+export { Member, type MemberEvents, type MemberStatus } from "./member.ts";
 export { peerServices } from "./peer-services.ts";
 export type { AppendStatistics, AppendTraffic } from "./peers/append-statistics.ts";
 export { openCommitThread } from "./reads/commit-thread.ts";

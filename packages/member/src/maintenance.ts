@@ -1,12 +1,12 @@
 /** What an operator, or a service on a client's behalf, has a member do with its stored state. */
 
 import type { ClusterDuties } from "./cluster/cluster-duties.ts";
+import type { Maintenance } from "./common/interfaces.ts";
+import type { MemberWorld } from "./common/member-options.ts";
 import { type ExportedDatabase, exportDatabase } from "./disk/database-export.ts";
 import { defragment } from "./disk/defragmentation.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { FileJobs } from "./disk/file-jobs.ts";
-import type { Maintenance } from "./interfaces.ts";
-import type { MemberWorld } from "./member-options.ts";
 import type { Upkeep } from "./upkeep/upkeep.ts";
 
 export interface StateMaintenanceOptions {

@@ -12,9 +12,7 @@ import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import type { Store } from "@kvorum/store";
 import type { LoopHolds } from "@kvorum/telemetry";
-import { prepareData } from "./disk/data-preparation.ts";
-import { type Disk, openDisk } from "./disk/disk.ts";
-import { Failure } from "./failure.ts";
+import { Failure } from "./common/failure.ts";
 import type {
   KeyspaceWriting,
   Leading,
@@ -23,15 +21,17 @@ import type {
   Membership,
   Proposing,
   Reading,
-} from "./interfaces.ts";
-import type { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
+} from "./common/interfaces.ts";
 import {
   type Bootstrap,
   DEFAULT_QUOTA_BYTES,
   type MemberDirectories,
   type MemberSettings,
   type MemberWorld,
-} from "./member-options.ts";
+} from "./common/member-options.ts";
+import { prepareData } from "./disk/data-preparation.ts";
+import { type Disk, openDisk } from "./disk/disk.ts";
+import type { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
 import { createParts, type MemberParts } from "./parts.ts";
 import type { AppendStatistics } from "./peers/append-statistics.ts";
 import { Reactions } from "./reactions.ts";

@@ -2,9 +2,9 @@
 
 import { type EventSink, eventLevels, type RaftEvent, RawNode, renderEvent } from "@kvorum/raft";
 import type { Logger } from "@kvorum/telemetry";
+import { flowLimits } from "./common/limits.ts";
+import type { MemberSettings, MemberWorld } from "./common/member-options.ts";
 import type { Disk } from "./disk/disk.ts";
-import { flowLimits } from "./limits.ts";
-import type { MemberSettings, MemberWorld } from "./member-options.ts";
 
 export function createRaftNode(
   disk: Disk,

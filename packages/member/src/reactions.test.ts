@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
-import type { MemberMetrics } from "./member-metrics.ts";
+import type { MemberMetrics } from "./common/member-metrics.ts";
 import type { MemberParts } from "./parts.ts";
 import { Reactions } from "./reactions.ts";
 

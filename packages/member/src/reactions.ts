@@ -6,9 +6,9 @@
 
 import { RequestError, raftpb } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
+import type { MemberMetrics } from "./common/member-metrics.ts";
 import { promoteLessor } from "./leases/lease-promotion.ts";
 import type { EffectLoopEvents } from "./log/effect-loop.ts";
-import type { MemberMetrics } from "./member-metrics.ts";
 import type { MemberParts } from "./parts.ts";
 
 /** After its removal was applied, the member goes on that long: others hear of the commit. */

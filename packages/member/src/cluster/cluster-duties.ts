@@ -6,11 +6,11 @@
 
 import { membershippb } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
+import type { Leading, Reading } from "../common/interfaces.ts";
+import type { MemberSettings, MemberWorld } from "../common/member-options.ts";
 import type { Disk } from "../disk/disk.ts";
-import type { Leading, Reading } from "../interfaces.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 import type { Proposer } from "../log/proposer.ts";
-import type { MemberSettings, MemberWorld } from "../member-options.ts";
 import type { SlicedJobs } from "../upkeep/sliced-jobs.ts";
 import { AlarmProposals } from "./alarm-proposals.ts";
 import { ClusterVersion } from "./cluster-version.ts";

@@ -2,8 +2,8 @@
 
 import { RequestError } from "@kvorum/proto";
 import { encodeKeyspaceRequest, isInItsArea, type KeyspaceRequest } from "@kvorum/store";
-import type { KeyspaceSettled, KeyspaceWriting } from "../interfaces.ts";
-import { MAX_KEYSPACE_ENTRY_BYTES } from "../limits.ts";
+import type { KeyspaceSettled, KeyspaceWriting } from "../common/interfaces.ts";
+import { MAX_KEYSPACE_ENTRY_BYTES } from "../common/limits.ts";
 import type { Proposer } from "../log/proposer.ts";
 import { requestIdOf } from "../log/request-ids.ts";
 import type { KeyspaceAdmission } from "./keyspace-admission.ts";

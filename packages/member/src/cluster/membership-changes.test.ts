@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestError, raftpb } from "@kvorum/proto";
 import type { ApplyOutcome, Member } from "@kvorum/store";
-import { MAX_WAITING_CHANGES } from "../limits.ts";
+import { MAX_WAITING_CHANGES } from "../common/limits.ts";
 import { RequestIds } from "../log/request-ids.ts";
 import { MembershipChanges } from "./membership-changes.ts";
 

@@ -14,8 +14,8 @@ import {
   type Members,
   type ReconfigurationView,
 } from "@kvorum/store";
-import type { Membership, Reading } from "../interfaces.ts";
-import { MAX_WAITING_CHANGES } from "../limits.ts";
+import type { Membership, Reading } from "../common/interfaces.ts";
+import { MAX_WAITING_CHANGES } from "../common/limits.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 import type { RequestIds } from "../log/request-ids.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";

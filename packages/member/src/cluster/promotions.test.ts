@@ -4,7 +4,7 @@ import { FakeTime } from "@kvorum/base/testing";
 import type { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import { Counter, Labelled } from "@kvorum/telemetry";
-import type { Membership } from "../interfaces.ts";
+import type { Membership } from "../common/interfaces.ts";
 import { FakePeerRequests } from "../testing/fakes.ts";
 import type { ChangeSettled } from "./membership-changes.ts";
 import { Promotions } from "./promotions.ts";

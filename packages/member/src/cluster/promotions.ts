@@ -7,9 +7,9 @@ import type { PeerRequests } from "@kvorum/peer";
 import { type etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import { checkPromoteMember, encodeConfChangeContext } from "@kvorum/store";
-import type { Membership } from "../interfaces.ts";
+import type { Membership } from "../common/interfaces.ts";
+import type { MemberMetrics } from "../common/member-metrics.ts";
 import { LeaderForwarding, type LeaderForwardingPorts } from "../leadership/leader-forwarding.ts";
-import type { MemberMetrics } from "../member-metrics.ts";
 
 /** Of the leader's log that a learner must hold. */
 const READY_SHARE = 0.9;

@@ -16,7 +16,7 @@ import {
   SnapshotFiles,
   StorageError,
 } from "@kvorum/storage";
-import type { MemberDirectories } from "../member-options.ts";
+import type { MemberDirectories } from "../common/member-options.ts";
 import { takeOverGoMember } from "./go-take-over.ts";
 import { LOST_LOG_ADVICE } from "./lost-tail.ts";
 import type { PreparationSettings, PreparationWorld } from "./preparation-task.ts";

@@ -1,7 +1,7 @@
 /** Gives back what the store's file does not use, and tells how much that was. */
 
 import { RequestError } from "@kvorum/proto";
-import type { MemberWorld } from "../member-options.ts";
+import type { MemberWorld } from "../common/member-options.ts";
 import type { Disk } from "./disk.ts";
 
 /** Reads and writes go on meanwhile. Rejects with RequestError NoSpace; nothing is lost then. */

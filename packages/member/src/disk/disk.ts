@@ -28,7 +28,7 @@ import type {
   MemberDirectories,
   MemberSettings,
   MemberWorld,
-} from "../member-options.ts";
+} from "../common/member-options.ts";
 import { forceNewCluster, writeForcedLog } from "./force-new-cluster.ts";
 import { bridgeLostTail } from "./lost-tail.ts";
 

@@ -6,7 +6,7 @@ import { CorruptionError } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import type { DataDirectory, SnapshotFiles, SnapshotMarker } from "@kvorum/storage";
 import { decodeSnapshotTree, type SnapshotTree, type StoredConfState } from "@kvorum/store";
-import type { MemberSettings, MemberWorld } from "../member-options.ts";
+import type { MemberSettings, MemberWorld } from "../common/member-options.ts";
 
 export type PreparationSettings = Pick<
   MemberSettings,

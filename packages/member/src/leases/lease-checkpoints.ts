@@ -10,7 +10,7 @@
 import type { Clock } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
 import { CHECKPOINTS_PER_ENTRY, RequestField, type Store, wrapRequest } from "@kvorum/store";
-import type { Leading } from "../interfaces.ts";
+import type { Leading } from "../common/interfaces.ts";
 import type { Proposer } from "../log/proposer.ts";
 import type { GoMembers } from "./go-members.ts";
 

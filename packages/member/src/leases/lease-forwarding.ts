@@ -16,7 +16,7 @@ import { EMPTY_BYTES } from "@kvorum/base";
 import { PeerLease, PeerRequestError, type PeerRequests } from "@kvorum/peer";
 import { DecodeError, RequestError } from "@kvorum/proto";
 import { type Lessor, visitPackedKeys } from "@kvorum/store";
-import type { Leases } from "../interfaces.ts";
+import type { Leases } from "../common/interfaces.ts";
 import {
   isCode,
   LeaderForwarding,

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestField } from "@kvorum/store";
 import { Counter, Histogram, Labelled, Logger } from "@kvorum/telemetry";
-import type { MemberMetrics } from "../member-metrics.ts";
+import type { MemberMetrics } from "../common/member-metrics.ts";
 import { ApplyTiming } from "./apply-timing.ts";
 
 test("finish() warns of a batch whose entries took longer than the flag allows", () => {

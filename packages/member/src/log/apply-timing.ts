@@ -6,7 +6,7 @@
 import { formatDuration } from "@kvorum/base";
 import { operationNames } from "@kvorum/store";
 import type { Histogram, Logger } from "@kvorum/telemetry";
-import type { MemberMetrics } from "../member-metrics.ts";
+import type { MemberMetrics } from "../common/member-metrics.ts";
 
 interface Tally {
   readonly histogram: Histogram;

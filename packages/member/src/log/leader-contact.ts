@@ -8,7 +8,7 @@
  */
 
 import type { RawNode } from "@kvorum/raft";
-import { MAX_MISSED_HEARTBEATS } from "../limits.ts";
+import { MAX_MISSED_HEARTBEATS } from "../common/limits.ts";
 
 export class LeaderContact {
   readonly #node: Pick<RawNode, "lead" | "leadSilenceTicks">;

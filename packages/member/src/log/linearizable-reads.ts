@@ -10,7 +10,7 @@
 
 import type { Clock } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
-import type { Reading } from "../interfaces.ts";
+import type { Reading } from "../common/interfaces.ts";
 import type { EffectLoop } from "./effect-loop.ts";
 import type { ReadIndexes } from "./read-indexes.ts";
 

@@ -19,7 +19,7 @@
 import type { Clock } from "@kvorum/base";
 import { DecodeError, RequestError, raftpb } from "@kvorum/proto";
 import { isConfChangeEntry, payloadSizeBytes, type RawNode } from "@kvorum/raft";
-import { FORWARDED_WAIT_MS, MAX_FORWARDED, MAX_FORWARDED_BYTES } from "../limits.ts";
+import { FORWARDED_WAIT_MS, MAX_FORWARDED, MAX_FORWARDED_BYTES } from "../common/limits.ts";
 import { LeaderContact } from "./leader-contact.ts";
 import type { PendingRequests } from "./pending-requests.ts";
 

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
-import { SYNC_ASIDE_MS } from "../limits.ts";
+import { SYNC_ASIDE_MS } from "../common/limits.ts";
 import { SyncPlace } from "./sync-place.ts";
 
 test("a slow disk is synced in the pool, until it is fast again", () => {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
-import { COMMIT_NOTICE_WAIT_MS, FORWARDING_MEMORY_MS } from "../limits.ts";
+import { COMMIT_NOTICE_WAIT_MS, FORWARDING_MEMORY_MS } from "../common/limits.ts";
 import { CommitNotices } from "./commit-notices.ts";
 
 const { MsgApp, MsgProp, MsgReadIndex, MsgTimeoutNow } = raftpb.MessageType;

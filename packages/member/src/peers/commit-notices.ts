@@ -11,7 +11,7 @@
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
-import { COMMIT_NOTICE_WAIT_MS, FORWARDING_MEMORY_MS } from "../limits.ts";
+import { COMMIT_NOTICE_WAIT_MS, FORWARDING_MEMORY_MS } from "../common/limits.ts";
 
 /** Timers count whole milliseconds: a notice with less time left does not wait for another one. */
 const LEAST_WAIT_MS = 0.5;

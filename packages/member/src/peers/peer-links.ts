@@ -8,7 +8,7 @@ import type { PeerTransport } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import type { Store } from "@kvorum/store";
-import type { BootstrapMember } from "../member-options.ts";
+import type { BootstrapMember } from "../common/member-options.ts";
 import type { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
 import type { AppendStatistics } from "./append-statistics.ts";
 import type { CommitNotices } from "./commit-notices.ts";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
-import { flowLimits } from "../limits.ts";
+import { flowLimits } from "../common/limits.ts";
 import { recordLog } from "../testing/fakes.ts";
 import { StoreBacklog } from "./store-backlog.ts";
 

@@ -12,7 +12,7 @@ import { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import type { Backend } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
-import type { FlowLimits } from "../limits.ts";
+import type { FlowLimits } from "../common/limits.ts";
 
 export interface StoreBacklogOptions {
   readonly backend: Pick<Backend, "pendingBytes">;

@@ -17,10 +17,10 @@ import {
 } from "@kvorum/storage";
 import { decodeSnapshotTree, type SnapshotTree } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
+import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { Disk } from "../disk/disk.ts";
 import type { FileJobs } from "../disk/file-jobs.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
-import type { MemberMetrics } from "../member-metrics.ts";
 
 export interface IncomingSnapshotsOptions {
   readonly disk: Disk;

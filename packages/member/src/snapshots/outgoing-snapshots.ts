@@ -19,10 +19,10 @@ import type { Progress } from "@kvorum/raft";
 import { StorageError, type StoreCopies } from "@kvorum/storage";
 import { encodeSnapshotTree, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
+import { MAX_WAITING_SNAPSHOTS } from "../common/limits.ts";
 import { copyDatabase, type ExportedDatabase, exportDatabase } from "../disk/database-export.ts";
 import type { Disk } from "../disk/disk.ts";
 import type { FileJobs } from "../disk/file-jobs.ts";
-import { MAX_WAITING_SNAPSHOTS } from "../limits.ts";
 
 /** Entries are kept that long after a transfer, in milliseconds. */
 const HOLD_MS = 30_000;

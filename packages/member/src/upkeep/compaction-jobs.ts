@@ -7,8 +7,8 @@
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
-import { COMPACTION_TURN_REVISIONS } from "../limits.ts";
-import type { MemberSettings } from "../member-options.ts";
+import { COMPACTION_TURN_REVISIONS } from "../common/limits.ts";
+import type { MemberSettings } from "../common/member-options.ts";
 
 export interface CompactionJobsOptions {
   readonly store: Store;

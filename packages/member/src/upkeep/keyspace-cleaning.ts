@@ -5,7 +5,7 @@
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import type { Keyspace } from "@kvorum/store";
-import { CLEANING_PAUSE_MS, CLEANING_SLICE_NODES } from "../limits.ts";
+import { CLEANING_PAUSE_MS, CLEANING_SLICE_NODES } from "../common/limits.ts";
 
 export interface KeyspaceCleaningOptions {
   readonly keyspace: Pick<Keyspace, "hasLeftovers" | "deleteLeftovers">;

@@ -7,13 +7,13 @@
 import type { TimerHandle } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
+import type { Failure } from "../common/failure.ts";
+import type { Leading } from "../common/interfaces.ts";
+import type { MemberSettings, MemberWorld } from "../common/member-options.ts";
 import { BackendCommits } from "../disk/backend-commits.ts";
 import type { Disk } from "../disk/disk.ts";
-import type { Failure } from "../failure.ts";
-import type { Leading } from "../interfaces.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 import type { Proposer } from "../log/proposer.ts";
-import type { MemberSettings, MemberWorld } from "../member-options.ts";
 import type { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
 import { PURGE_INTERVAL_MS, Snapshots } from "../snapshots/snapshots.ts";
 import { AutoCompaction } from "./auto-compaction.ts";

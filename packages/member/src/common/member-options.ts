@@ -5,11 +5,11 @@ import type { PeerReceiver, PeerRequests, PeerTransport } from "@kvorum/peer";
 import type { BackendEngine, FileSystem } from "@kvorum/storage";
 import type { PasswordHasher, ReadSizes } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
+import type { EntryTimes } from "../log/entry-times.ts";
+import type { RecordReaders } from "../reads/record-readers.ts";
+import type { AutoCompactionPolicy } from "../upkeep/auto-compaction.ts";
 import type { FlowLimits } from "./limits.ts";
-import type { EntryTimes } from "./log/entry-times.ts";
 import type { MemberMetrics } from "./member-metrics.ts";
-import type { RecordReaders } from "./reads/record-readers.ts";
-import type { AutoCompactionPolicy } from "./upkeep/auto-compaction.ts";
 
 export interface MemberSettings {
   readonly name: string;

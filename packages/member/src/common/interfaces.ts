@@ -7,8 +7,8 @@
 import type { PeerLease } from "@kvorum/peer";
 import type { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import type { Caller, KeyspaceOutcome, KeyspaceRequest, ReconfigurationView } from "@kvorum/store";
-import type { ExportedDatabase } from "./disk/database-export.ts";
-import type { Waiter } from "./log/pending-requests.ts";
+import type { ExportedDatabase } from "../disk/database-export.ts";
+import type { Waiter } from "../log/pending-requests.ts";
 
 export interface Proposing {
   /** Requests that wait for their entries. */
