@@ -2,18 +2,20 @@
 
 export { OutdatedRelease } from "./cluster/cluster-version.ts";
 export { MemberRemoved } from "./cluster/departure.ts";
+export { type EntryPhases, EntryTimes } from "./common/entry-times.ts";
 export type {
   KeyspaceSettled,
   KeyspaceWriting,
   Leading,
   Leases,
-  Maintenance,
   Membership,
   Proposing,
   Reading,
+  Waiter,
 } from "./common/interfaces.ts";
 export type { MemberMetrics } from "./common/member-metrics.ts";
 export {
+  type AutoCompactionPolicy,
   type Bootstrap,
   type BootstrapMember,
   CLUSTER_VERSION,
@@ -24,9 +26,8 @@ export {
   SERVER_VERSION,
 } from "./common/member-options.ts";
 export { type ExportedDatabase, isExportFile } from "./disk/database-export.ts";
-export { type EntryPhases, EntryTimes } from "./log/entry-times.ts";
-export type { Waiter } from "./log/pending-requests.ts";
 export { RequestIds } from "./log/request-ids.ts";
+export type { Maintenance } from "./maintenance.ts";
 export { Member, type MemberEvents, type MemberStatus } from "./member.ts";
 export { peerServices } from "./peer-services.ts";
 export type { AppendStatistics, AppendTraffic } from "./peers/append-statistics.ts";
@@ -35,4 +36,3 @@ export type { LargeReadCaller } from "./reads/large-read.ts";
 export type { LargeReads } from "./reads/large-reads.ts";
 export { SlicedReaders } from "./reads/sliced-readers.ts";
 export { threadReaders } from "./reads/thread-readers.ts";
-export type { AutoCompactionPolicy } from "./upkeep/auto-compaction.ts";

@@ -17,7 +17,6 @@ import type {
   KeyspaceWriting,
   Leading,
   Leases,
-  Maintenance,
   Membership,
   Proposing,
   Reading,
@@ -32,6 +31,7 @@ import {
 import { prepareData } from "./disk/data-preparation.ts";
 import { type Disk, openDisk } from "./disk/disk.ts";
 import type { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
+import type { Maintenance } from "./maintenance.ts";
 import { createParts, type MemberParts } from "./parts.ts";
 import type { AppendStatistics } from "./peers/append-statistics.ts";
 import { Reactions } from "./reactions.ts";

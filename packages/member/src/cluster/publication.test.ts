@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { FakeTime, settled } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
 import type { Member, Members } from "@kvorum/store";
-import type { Waiter } from "../log/pending-requests.ts";
+import type { Waiter } from "../common/interfaces.ts";
 import { FakePeerRequests, recordLog } from "../testing/fakes.ts";
 import type { MembershipSetter, SetterForm } from "./membership-form.ts";
 import { Publication } from "./publication.ts";

@@ -11,7 +11,7 @@ import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { PeerRequests } from "@kvorum/peer";
 import { type Members, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
-import type { Waiter } from "../log/pending-requests.ts";
+import type { Waiter } from "../common/interfaces.ts";
 import { askVersions, VERSION_TIMEOUT_MS } from "./member-versions.ts";
 import { type MembershipSetter, type SetterForm, settleForm } from "./membership-form.ts";
 import type { VersionDecision } from "./version-monitor.ts";

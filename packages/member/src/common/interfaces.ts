@@ -6,9 +6,21 @@
 
 import type { PeerLease } from "@kvorum/peer";
 import type { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
-import type { Caller, KeyspaceOutcome, KeyspaceRequest, ReconfigurationView } from "@kvorum/store";
-import type { ExportedDatabase } from "../disk/database-export.ts";
-import type { Waiter } from "../log/pending-requests.ts";
+import type {
+  ApplyOutcome,
+  Caller,
+  KeyspaceOutcome,
+  KeyspaceRequest,
+  ReconfigurationView,
+} from "@kvorum/store";
+
+/** Receives the result of a proposal. Exactly one of the two methods is called, once. */
+export interface Waiter {
+  /** False once the caller has canceled, so that the request need not be proposed. */
+  readonly isWanted?: boolean;
+  settled(outcome: ApplyOutcome): void;
+  failed(error: RequestError): void;
+}
 
 export interface Proposing {
   /** Requests that wait for their entries. */
@@ -88,20 +100,4 @@ export interface Leases {
   /** As `renew`, for another member that takes this one for the leader. */
   renewHere(id: bigint): Promise<number>;
   timeToLiveHere(question: { readonly id: bigint; readonly keys: boolean }): Promise<PeerLease>;
-}
-
-export interface Maintenance {
-  /** Is there room for a write of this cost? Raises the NOSPACE alarm through the log if not. */
-  admitWrite(costBytes: number): boolean;
-  /**
-   * The store as a bbolt file; to be closed. Rejects with a StorageError where there is no room for
-   * it, and with the signal's reason once that is aborted: nobody wants it any more.
-   */
-  exportDatabase(signal?: AbortSignal): Promise<ExportedDatabase>;
-  /** Requests are served meanwhile. Rejects with a RequestError; the old file is then kept. */
-  defragment(): Promise<void>;
-  /** Calls back once the deletions of a compaction are committed. */
-  whenCompacted(revision: number, done: () => void): void;
-  /** A watcher may have history to read, or a blocked one has room again. */
-  wakeCatchUp(): void;
 }

@@ -5,11 +5,14 @@ import type { PeerReceiver, PeerRequests, PeerTransport } from "@kvorum/peer";
 import type { BackendEngine, FileSystem } from "@kvorum/storage";
 import type { PasswordHasher, ReadSizes } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
-import type { EntryTimes } from "../log/entry-times.ts";
 import type { RecordReaders } from "../reads/record-readers.ts";
-import type { AutoCompactionPolicy } from "../upkeep/auto-compaction.ts";
+import type { EntryTimes } from "./entry-times.ts";
 import type { FlowLimits } from "./limits.ts";
 import type { MemberMetrics } from "./member-metrics.ts";
+
+export type AutoCompactionPolicy =
+  | { readonly mode: "periodic"; readonly windowMs: number }
+  | { readonly mode: "revision"; readonly keepRevisions: number };
 
 export interface MemberSettings {
   readonly name: string;

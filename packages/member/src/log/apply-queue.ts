@@ -10,8 +10,8 @@ import type { Clock, Scheduler } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import type { ApplyOutcome, Store } from "@kvorum/store";
+import type { EntryTimes } from "../common/entry-times.ts";
 import { ApplySlice } from "./apply-slice.ts";
-import type { EntryTimes } from "./entry-times.ts";
 import type { PendingRequests } from "./pending-requests.ts";
 
 export interface ApplyEvents {

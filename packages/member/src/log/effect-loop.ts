@@ -30,9 +30,9 @@ import {
   type Ready,
 } from "@kvorum/raft";
 import type { Wal } from "@kvorum/storage";
+import type { EntryTimes } from "../common/entry-times.ts";
 import type { ArrivedStore, StoreReplacement } from "../disk/store-replacement.ts";
 import { type ApplyEvents, ApplyQueue, type ApplyQueueOptions } from "./apply-queue.ts";
-import type { EntryTimes } from "./entry-times.ts";
 import type { PendingRequests } from "./pending-requests.ts";
 import { RaftInbox } from "./raft-inbox.ts";
 import type { ReadIndexes } from "./read-indexes.ts";

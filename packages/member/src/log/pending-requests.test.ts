@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RequestError } from "@kvorum/proto";
-import { PendingRequests, type Waiter } from "./pending-requests.ts";
+import type { Waiter } from "../common/interfaces.ts";
+import { PendingRequests } from "./pending-requests.ts";
 
 function recorder(log: string[], name: string): Waiter {
   return {

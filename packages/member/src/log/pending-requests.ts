@@ -7,15 +7,7 @@
  */
 
 import type { RequestError } from "@kvorum/proto";
-import type { ApplyOutcome } from "@kvorum/store";
-
-/** Gets one of the two calls, once. A gRPC call is wrapped in one only where it must be. */
-export interface Waiter {
-  /** False: whoever asked has given up, so that nothing need be proposed any more. */
-  readonly isWanted?: boolean;
-  settled(outcome: ApplyOutcome): void;
-  failed(error: RequestError): void;
-}
+import type { Waiter } from "../common/interfaces.ts";
 
 interface Pending {
   readonly waiter: Waiter;

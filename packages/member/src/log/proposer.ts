@@ -7,11 +7,11 @@ import type { Clock } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Backend } from "@kvorum/storage";
 import { type Caller, wrapRequest } from "@kvorum/store";
-import type { Proposing } from "../common/interfaces.ts";
+import type { Proposing, Waiter } from "../common/interfaces.ts";
 import type { FlowLimits } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import type { EffectLoop } from "./effect-loop.ts";
-import type { PendingRequests, Waiter } from "./pending-requests.ts";
+import type { PendingRequests } from "./pending-requests.ts";
 import type { RequestIds } from "./request-ids.ts";
 
 /** Makes an entry's bytes for the id that it will be known by. */

@@ -1,7 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
-import { AutoCompaction, type AutoCompactionPolicy } from "./auto-compaction.ts";
+import type { AutoCompactionPolicy } from "../common/member-options.ts";
+import { AutoCompaction } from "./auto-compaction.ts";
 
 const HOUR_MS = 3_600_000;
 

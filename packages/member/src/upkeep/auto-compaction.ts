@@ -10,14 +10,11 @@
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import type { AutoCompactionPolicy } from "../common/member-options.ts";
 
 const HOUR_MS = 3_600_000;
 const REVISION_CHECK_MS = 300_000;
 const SAMPLES_PER_INTERVAL = 10;
-
-export type AutoCompactionPolicy =
-  | { readonly mode: "periodic"; readonly windowMs: number }
-  | { readonly mode: "revision"; readonly keepRevisions: number };
 
 export interface AutoCompactionOptions {
   readonly policy: AutoCompactionPolicy;

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { MAX_TIMED_APPENDS } from "../common/limits.ts";
 import { EntryTimes } from "./entry-times.ts";
+import { MAX_TIMED_APPENDS } from "./limits.ts";
 
 test("an entry has the times of the write that took it last, until it is applied", () => {
   const times = new EntryTimes();

@@ -3,7 +3,7 @@
  * Without them nobody keeps these times. All are monotonic milliseconds.
  */
 
-import { MAX_TIMED_APPENDS } from "../common/limits.ts";
+import { MAX_TIMED_APPENDS } from "./limits.ts";
 
 export interface EntryPhases {
   /** The entry went into the log's buffer. */
