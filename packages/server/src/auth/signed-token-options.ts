@@ -74,6 +74,9 @@ function keysOf(
   if (source === null) throw new Error("neither pub-key nor priv-key");
   const verifyingKey = createPublicKey(source as Buffer | KeyObject);
   for (const key of [signingKey, verifyingKey]) if (key !== null) checkKind(algorithm, key);
+  if (signingKey !== null && !createPublicKey(signingKey).equals(verifyingKey)) {
+    throw new Error("auth: public and private keys don't match");
+  }
   return { signingKey, verifyingKey };
 }
 

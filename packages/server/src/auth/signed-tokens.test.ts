@@ -178,6 +178,20 @@ test("options that do not fit are refused", () => {
   );
 });
 
+test("a public key that does not belong to the private key is rejected", () => {
+  const mismatches = [
+    ["RS256", rsa, generateKeyPairSync("rsa", { modulusLength: 2048 })],
+    ["ES256", curve("prime256v1"), curve("prime256v1")],
+    ["EdDSA", ed25519, generateKeyPairSync("ed25519")],
+  ] as const;
+  for (const [algorithm, pair, other] of mismatches) {
+    const files = { key: pem(pair.privateKey), pub: pem(other.publicKey) };
+    assert.throws(() => tokensOf(`jwt,sign-method=${algorithm},priv-key=key,pub-key=pub`, files), {
+      cause: new Error("auth: public and private keys don't match"),
+    });
+  }
+});
+
 test("a member with signed tokens gives them out, takes no others, and finds old ones stale", async () => {
   const signedTokens = tokensOf("jwt,sign-method=HS256,priv-key=s", { s: Buffer.from("secret") });
   const member = new ServedMemberAlone({ tokens: signedTokens });
