@@ -7,6 +7,7 @@ import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { setTimeout as pause } from "node:timers/promises";
+import { DatagramReceiver } from "@kvorum/base/testing";
 import { freePorts, repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { startMember } from "./embed.ts";
 
@@ -95,6 +96,34 @@ test("the first process of a container ends by SIGTERM while it waits for its qu
   const first = readFileSync(`/proc/${child.pid}/task/${child.pid}/children`, "utf8");
   process.kill(Number(first.trim()), "SIGTERM");
   assert.deepEqual(await once(child, "close"), [2, null]);
+});
+
+test("a member without a quorum extends the systemd start timeout", {
+  skip: skipWithout("python3"),
+}, async (t) => {
+  const directory = temporaryPath(t);
+  const socket = join(directory, "notify");
+  const receiver = await DatagramReceiver.listen(socket);
+  t.after(() => receiver.close());
+  const [client, peer, other] = await urls(3);
+  const flags = [
+    ...["--name", "a", "--data-dir", join(directory, "data")],
+    ...["--listen-client-urls", client!, "--advertise-client-urls", client!],
+    ...["--listen-peer-urls", peer!, "--initial-advertise-peer-urls", peer!],
+    ...["--initial-cluster", `a=${peer},b=${other}`],
+  ];
+  const env = { ...process.env, NOTIFY_SOCKET: socket };
+  const child = spawn(command, flags, { env, stdio: "ignore" });
+  try {
+    let text: string;
+    do {
+      ({ text } = await receiver.next());
+      assert.match(text, /^EXTEND_TIMEOUT_USEC=/);
+    } while (!text.endsWith("\nSTATUS=Waiting for a quorum"));
+  } finally {
+    child.kill("SIGKILL");
+    await once(child, "close");
+  }
 });
 
 test("an embedded member does not depend on what its program does with the log", async (t) => {

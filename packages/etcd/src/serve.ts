@@ -16,9 +16,9 @@ import { isProxyDirectory } from "./http-proxy/proxy-directory.ts";
 import type { RunningProxy } from "./http-proxy/run-proxy.ts";
 import { optimiseEarly } from "./process/compilation.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
-import { listenErrorText } from "./process/listen-error.ts";
 import { applyNiceness } from "./process/priority.ts";
 import { standardStreams } from "./process/standard-streams.ts";
+import { describeStartupFailure } from "./process/startup-failure.ts";
 import { processSurroundings } from "./process/surroundings.ts";
 import { shortenSlicesWhenBusy } from "./process/time-slice.ts";
 
@@ -72,24 +72,26 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     timers: systemTimers,
     log,
   });
+  const stopExtending = manager.extendStart();
   let server: RunningServer;
   try {
     server = await startWithDiscovery(config, log, {
-      preparing: () => manager.extendStart(),
-      awaitingLeader: collectStartGarbage,
-    });
+      awaitingLeader: () => {
+        manager.awaitingQuorum();
+        collectStartGarbage();
+      },
+    }).finally(stopExtending);
   } catch (error) {
     if (isSurplus(error)) {
-      log.info("discovery: cluster is full; going on as a proxy of it");
+      log.info("discovery: cluster is full; continuing as a proxy");
       await runProxy({ ...config, initialCluster: error.initialCluster }, log);
       return;
     }
     const isRefused = error instanceof StartRefused;
     if (error instanceof MemberRemoved) endRemoved(config, log);
     if (!isRefused) {
-      const text =
-        listenErrorText(error) ?? (error instanceof Error ? error.message : String(error));
-      log.fatal("discovery failed", { error: text });
+      const failure = describeStartupFailure(error);
+      log.fatal(failure.message, { error: failure.error });
     }
     log.flush();
     process.exit(isRefused ? error.exitCode : 1);
@@ -114,7 +116,9 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     await server.stop();
     endRemoved(config, log);
   }
-  log.fatal("the member cannot go on", { error: error instanceof Error ? error : String(error) });
+  log.fatal("member stopped after a fatal error", {
+    error: error instanceof Error ? error : String(error),
+  });
   process.exit(1);
 }
 
@@ -136,8 +140,7 @@ async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
     const { startProxy } = await import("./http-proxy/run-proxy.ts");
     proxy = await startProxy(config, log);
   } catch (error) {
-    const text = listenErrorText(error) ?? (error instanceof Error ? error.message : String(error));
-    log.fatal("the proxy cannot start", { error: text });
+    log.fatal("the proxy cannot start", { error: describeStartupFailure(error).error });
     log.flush();
     process.exit(1);
   }
@@ -167,7 +170,7 @@ async function stopBySignal(
   try {
     await server.stop();
   } catch (error) {
-    log.fatal("failed to stop in good order", {
+    log.fatal("graceful shutdown failed", {
       error: error instanceof Error ? error : String(error),
     });
     process.exit(1);

@@ -19,8 +19,6 @@ export interface Ports {
   readonly storage?: { readonly fileSystem: FileSystem; readonly engine: BackendEngine };
   /** The heap that admission control protects. Defaults to the heap of this process. */
   readonly heap?: Heap;
-  /** See MemberWorld. */
-  readonly preparing?: () => () => void;
   /** Called at most once: the member is open, and serves nobody until it hears of a leader. */
   readonly awaitingLeader?: () => void;
   /** Stands between a member and the others: for tests that cut them off. */

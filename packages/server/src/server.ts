@@ -179,8 +179,8 @@ function openTokens(config: ServerConfig, logger: Logger, { clock }: Ports): Tok
     return options === null ? null : new SignedTokens({ ...options, wallMs: () => clock.wallMs() });
   } catch (error) {
     if (!(error instanceof TokenOptionsError)) throw error;
-    logger.error("problem loading JWT options", { error: String(error.cause) });
-    logger.fatal("discovery failed", { error: error.message });
+    logger.error("problem loading JWT options", { error: error.reason });
+    logger.fatal("failed to load JWT keys", { error: `${error.message}: ${error.reason}` });
     throw new StartRefused(error.message);
   }
 }

@@ -9,7 +9,7 @@ import type { Logger } from "@kvorum/telemetry";
 export function startWithDiscovery(
   config: ServerConfig,
   log: Logger,
-  ports: Pick<Ports, "preparing" | "awaitingLeader"> = {},
+  ports: Pick<Ports, "awaitingLeader"> = {},
 ): Promise<RunningServer> {
   return startServer(config, log, {
     ...ports,

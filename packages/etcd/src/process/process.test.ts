@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { defaultInterface } from "./default-route.ts";
-import { listenErrorText } from "./listen-error.ts";
 import { applyNiceness, sessionOf } from "./priority.ts";
+import { describeStartupFailure, listenErrorText } from "./startup-failure.ts";
 
 test("defaultInterface() finds the interface of the default route that is up", () => {
   const table = [
@@ -14,6 +14,26 @@ test("defaultInterface() finds the interface of the default route that is up", (
   ].join("\n");
   assert.equal(defaultInterface(table), "eth0");
   assert.equal(defaultInterface("Iface\n"), null);
+});
+
+test("describeStartupFailure() names the cause of a startup error", () => {
+  const named = (name: string): Error => Object.assign(new Error("reason"), { name });
+  const bind = { code: "EADDRINUSE", syscall: "listen", address: "127.0.0.1", port: 1 };
+  assert.deepEqual(describeStartupFailure(Object.assign(new Error("x"), bind)), {
+    message: "failed to listen",
+    error: "listen tcp 127.0.0.1:1: bind: address already in use",
+  });
+  assert.deepEqual(
+    [named("CorruptionError"), named("StorageError"), named("Error"), "reason"].map(
+      (thrown) => describeStartupFailure(thrown).message,
+    ),
+    [
+      "the data directory is corrupt",
+      "failed to open the data directory",
+      "failed to start etcd",
+      "failed to start etcd",
+    ],
+  );
 });
 
 test("listenErrorText() words a failed bind as Go does", () => {

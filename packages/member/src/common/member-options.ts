@@ -118,11 +118,6 @@ export interface MemberWorld {
   readonly readers?: RecordReaders;
   /** Where requests are traced: it learns when entries are written and applied. */
   readonly entryTimes?: EntryTimes | undefined;
-  /**
-   * Called when the member begins to prepare its data, which may take minutes where it takes over a Go
-   * member's; what it returns is called at the end of that.
-   */
-  readonly preparing?: () => () => void;
   /** Called repeatedly while the v2 store is loaded into memory, with its size so far. */
   readonly onV2Loading?: (sizeBytes: number) => void;
   /** Called once, while the member opens; nothing is sent before the member starts. */

@@ -521,21 +521,6 @@ test("prepareData() goes on with --wal-dir where an old copy of the log is left,
   }
 });
 
-test("prepareData() says when it begins and ends, also where it refuses", async () => {
-  const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
-  const notes: string[] = [];
-  const preparing = () => {
-    notes.push("begins");
-    return () => void notes.push("ends");
-  };
-  const wal = join(places.dataDir, "member", "wal");
-  await assert.rejects(
-    prepareData(settings, { ...places, walDir: `${wal}-2` }, { ...world, preparing }),
-  );
-  await prepareData(settings, places, { ...world, preparing });
-  assert.deepEqual(notes, ["begins", "ends", "begins", "ends"]);
-});
-
 test("prepareData() refuses a store without its log, and writes none", async () => {
   const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
   await prepareData(settings, places, world);

@@ -39,19 +39,6 @@ export async function prepareData(
   places: MemberDirectories,
   world: PreparationWorld,
 ): Promise<PreparedData> {
-  const prepared = world.preparing?.();
-  try {
-    return await prepare(settings, places, world);
-  } finally {
-    prepared?.();
-  }
-}
-
-async function prepare(
-  settings: PreparationSettings,
-  places: MemberDirectories,
-  world: PreparationWorld,
-): Promise<PreparedData> {
   const { fileSystem, logger } = world;
   const directory = openDataDirectory({
     fileSystem,

@@ -12,10 +12,7 @@ export type PreparationSettings = Pick<
   MemberSettings,
   "forceNewCluster" | "maxLearners" | "serverVersion"
 >;
-export type PreparationWorld = Pick<
-  MemberWorld,
-  "fileSystem" | "engine" | "timers" | "logger" | "preparing"
->;
+export type PreparationWorld = Pick<MemberWorld, "fileSystem" | "engine" | "timers" | "logger">;
 
 export interface PreparationTask {
   readonly directory: DataDirectory;

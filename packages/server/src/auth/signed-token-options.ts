@@ -8,12 +8,14 @@ import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } fr
 import { parseDurationMs } from "../config/go-values.ts";
 import { type SignedTokenOptions, SignedTokens } from "./signed-tokens.ts";
 
-/** What etcd says of anything wrong with these options; the reason is in `cause`. */
+/** The JWT options cannot be used. The message is etcd's, which does not say why. */
 export class TokenOptionsError extends Error {
   override readonly name = "TokenOptionsError";
+  readonly reason: string;
 
   constructor(cause: unknown) {
     super("auth: invalid auth options", { cause });
+    this.reason = cause instanceof Error ? cause.message : String(cause);
   }
 }
 

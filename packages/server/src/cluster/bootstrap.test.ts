@@ -104,7 +104,7 @@ test("decideBootstrap() refuses to bootstrap what has long been running with thi
   const refusal = `member ${ID.toString(16)} has already been bootstrapped`;
   assert.deepEqual(lines, [
     `error: bootstrap failed: ${refusal}`,
-    `fatal: discovery failed: ${refusal}`,
+    `fatal: failed to bootstrap the member: ${refusal}`,
   ]);
   clientURLs = [];
   assert.notEqual(await decide(initial), null);
@@ -164,14 +164,14 @@ test("decideBootstrap() refuses what the initial cluster does not agree with", a
     assert.equal(await decide({ ...initial, ...fields }), null);
     assert.deepEqual(lines, [
       `error: bootstrap failed: ${refusal}`,
-      `fatal: discovery failed: ${refusal}`,
+      `fatal: failed to bootstrap the member: ${refusal}`,
     ]);
     assert.deepEqual(requests.asked, []);
   }
   const { decide, lines } = world();
   assert.equal(await decide({ ...initial, initialCluster: "a=http://h" }), null);
   assert.deepEqual(lines, [
-    "fatal: discovery failed: error setting up initial cluster: " +
+    "fatal: failed to bootstrap the member: error setting up initial cluster: " +
       'URL address does not have the form "host:port": http://h',
   ]);
 });
@@ -227,7 +227,7 @@ async function refusalOf(asked: World, config: BootstrapConfig = joiner): Promis
   assert.equal(await asked.decide(config), null);
   const bootstrap = asked.lines.find((line) => line.startsWith("error: bootstrap failed: "));
   const refusal = bootstrap?.slice("error: bootstrap failed: ".length);
-  assert.equal(asked.lines.at(-1), `fatal: discovery failed: ${refusal}`);
+  assert.equal(asked.lines.at(-1), `fatal: failed to bootstrap the member: ${refusal}`);
   return refusal!;
 }
 

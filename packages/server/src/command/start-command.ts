@@ -289,7 +289,7 @@ function judge(
   checkSettings(checked, warn);
   if (started !== null) {
     emit(log, started.before);
-    log.fatal("discovery failed", { error: started.refusal });
+    log.fatal("invalid configuration", { error: started.refusal });
     return exit(1);
   }
   const extensionError = validateExtensions(context.extensions ?? [], config);

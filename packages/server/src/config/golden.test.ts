@@ -44,6 +44,11 @@ const notComparable: ReadonlyMap<number, string> = new Map([
   [75, "a subcommand of the etcd command"],
 ]);
 
+const startupFailures: ReadonlySet<unknown> = new Set([
+  "invalid configuration",
+  "failed to bootstrap the member",
+]);
+
 const clock: Clock = { monotonicMs: () => 0, wallMs: () => 0 };
 const timers = new FakeTime();
 
@@ -140,7 +145,12 @@ async function compare(line: GoldenLine): Promise<void> {
       assert.equal(result.exit, "starts");
       return;
     }
-    assert.deepEqual(result.errors, line.errors);
+    // etcd logs every startup failure as "discovery failed". Kvorum names the cause.
+    const errors = result.errors.map((error) =>
+      startupFailures.has(error["msg"]) ? { ...error, msg: "discovery failed" } : error,
+    );
+    assert.ok(result.errors.every((error) => error["msg"] !== "discovery failed"));
+    assert.deepEqual(errors, line.errors);
     assert.equal(result.exit, line.exit);
     if (line.stdout?.startsWith("etcd Version")) {
       assert.equal(result.stdout.split("\n")[0], line.stdout.split("\n")[0]);

@@ -1,9 +1,7 @@
 /**
- * Settings that etcd finds wanting only while it starts: each ends the process with the fatal
- * line `discovery failed`, whatever the cause. docs/spec/etcd-command.md 6.4.
- *
- * All of these are decided from the settings alone. What also needs the disk or the network (data
- * directory, ports, certificates) is found by whoever opens them.
+ * Checks that etcd runs during startup, after it has verified the flags (docs/spec/etcd-command.md
+ * 6.4). They depend only on the settings. The data directory, ports and certificates are checked by
+ * the code that opens them.
  */
 
 import { quoteText, ValueError } from "@kvorum/base";
@@ -184,7 +182,9 @@ export async function checkFreshStart(
     cluster = parseInitialCluster(config.initialCluster);
   } catch (error) {
     if (!(error instanceof ValueError)) throw error;
-    log.fatal("discovery failed", { error: `error setting up initial cluster: ${error.message}` });
+    log.fatal("failed to bootstrap the member", {
+      error: `error setting up initial cluster: ${error.message}`,
+    });
     return false;
   }
   const { name, initialClusterState: state, initialAdvertisePeerUrls: peerUrls } = config;
@@ -197,5 +197,5 @@ export async function checkFreshStart(
 /** The lines on which a start without data ends. */
 export function logBootstrapRefusal(log: Logger, refusal: string): void {
   log.error("bootstrap failed", { error: refusal });
-  log.fatal("discovery failed", { error: refusal });
+  log.fatal("failed to bootstrap the member", { error: refusal });
 }

@@ -160,12 +160,12 @@ test("createTls() refuses files that do not fit, in etcd's words", async (t) => 
       [`--cert-file=${missing}`, `--key-file=${missing}`],
     ],
     [
-      "discovery failed",
+      "failed to set up TLS",
       `open ${missing}: no such file or directory`,
       [...pair, `--peer-cert-file=${missing}`, `--peer-key-file=${missing}`, secure[1]!],
     ],
     [
-      "discovery failed",
+      "failed to set up TLS",
       `KeyFile and CertFile must both be present[key: , cert: x]`,
       ["--peer-cert-file=x", secure[1]!, ...pair],
     ],
@@ -175,7 +175,7 @@ test("createTls() refuses files that do not fit, in etcd's words", async (t) => 
       ["--cert-file=x"],
     ],
     [
-      "discovery failed",
+      "failed to set up TLS",
       "AllowedCNs and AllowedHostnames are mutually exclusive (cns=[a b], hostnames=[c])",
       [...pair, ...peer, "--peer-cert-allowed-cn=a,b", "--peer-cert-allowed-hostname=c"],
     ],
@@ -201,7 +201,7 @@ test("createTls() refuses files that do not fit, in etcd's words", async (t) => 
       [...pair, `--trusted-ca-file=${directory}/odd`],
     ],
     [
-      "discovery failed",
+      "failed to set up TLS",
       "no cipher suite for TLS1.2 is available: TLS_RSA_WITH_RC4_128_SHA",
       [...pair, `--cipher-suites=TLS_RSA_WITH_RC4_128_SHA`, "--tls-max-version=TLS1.2"],
     ],

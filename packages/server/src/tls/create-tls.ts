@@ -32,7 +32,7 @@ export interface MemberTls {
 export class TlsRefused extends Error {
   override readonly name = "TlsRefused";
   /** The fatal log line that etcd ends with. */
-  readonly logMessage: "discovery failed" | "listener failed";
+  readonly logMessage: "failed to set up TLS" | "listener failed";
 
   constructor(logMessage: TlsRefused["logMessage"], cause: unknown) {
     super(cause instanceof Error ? cause.message : String(cause), { cause });
@@ -99,7 +99,7 @@ export async function createTls(
     const dialPeer = peerDialing({ ...peer, protocol, domain: ports.peerDomain ?? null });
     return { client: await clientSide(), peer: peerSide, dialPeer };
   } catch (error) {
-    throw error instanceof TlsRefused ? error : new TlsRefused("discovery failed", error);
+    throw error instanceof TlsRefused ? error : new TlsRefused("failed to set up TLS", error);
   }
 
   async function clientSide(): Promise<ServerSide | null> {
@@ -202,7 +202,7 @@ function toProtocol(config: TlsConfig, logger: Logger): ProtocolChoice {
   const maxVersion = versions[config.tlsMaxVersion ?? "TLS1.3"];
   if (isTls13Only && maxVersion === "TLSv1.2") {
     throw new TlsRefused(
-      "discovery failed",
+      "failed to set up TLS",
       `no cipher suite for TLS1.2 is available: ${config.cipherSuites.join(",")}`,
     );
   }

@@ -119,6 +119,19 @@ test("ServiceManager asks for more time as long as a start takes", () => {
   assert.equal(time.waitingCount, 0);
 });
 
+test("ServiceManager reports a missing quorum, and clears the status when ready", () => {
+  const { manager, time, notes } = noted({ environment: { NOTIFY_SOCKET: "/s" } });
+  const stop = manager.extendStart();
+  manager.awaitingQuorum();
+  time.advance(3000);
+  stop();
+  manager.ready();
+  assert.deepEqual(
+    notes.filter((note) => note.startsWith("/s")),
+    ["/s EXTEND_TIMEOUT_USEC=60000000\nSTATUS=Waiting for a quorum", "/s READY=1\nSTATUS="],
+  );
+});
+
 test("ServiceManager logs as etcd does without a manager, and where that cannot be told", () => {
   const alone = noted({ environment: { WATCHDOG_USEC: "3000000", WATCHDOG_PID: "1" } });
   alone.manager.ready();

@@ -1,9 +1,8 @@
 /**
- * What a service manager (systemd and those that speak its protocol) is told of this process: that
- * its start takes longer, that it is ready, that it stops, and, where it asked for that, at intervals that the event loop turns.
- * sd_notify(3), sd_watchdog_enabled(3).
+ * Notifies a service manager such as systemd of a slow startup, readiness and shutdown, and sends
+ * watchdog pings if the manager requested them. See sd_notify(3) and sd_watchdog_enabled(3).
  *
- * Messages come from this very process, so that `NotifyAccess=main` and ordinary users are enough.
+ * The main process sends the messages itself, so `NotifyAccess=main` and an unprivileged user suffice.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -13,7 +12,7 @@ import { sendDatagram } from "../unix-datagrams.ts";
 type Environment = { readonly [name: string]: string | undefined };
 
 const EXTENSION_INTERVAL_MS = 3000;
-/** From each message on: also for what follows the long work, and on a busy machine. */
+/** Counted from each message. Much longer than the interval, because startup can block the event loop. */
 const EXTENSION_US = 60_000_000;
 
 export interface ServiceManagerPorts {
@@ -26,21 +25,25 @@ export interface ServiceManagerPorts {
 
 export class ServiceManager {
   readonly #ports: ServiceManagerPorts;
+  #isAwaitingQuorum = false;
+  #hasSentStatus = false;
 
   constructor(ports: ServiceManagerPorts) {
     this.#ports = ports;
   }
 
   /**
-   * Work has begun that may take longer than a start is given. Asks for more time until the function
-   * is called that this returns.
+   * Extends the start timeout periodically until the returned function is called. Otherwise the manager
+   * would keep restarting a member that loads a large store or waits for its peers.
    */
   extendStart(): () => void {
     const { log, timers } = this.#ports;
     let timer: TimerHandle;
     const wait = (): void => {
       timer = timers.after(EXTENSION_INTERVAL_MS, () => {
-        const error = this.#tell(`EXTEND_TIMEOUT_USEC=${EXTENSION_US}`);
+        const status = this.#isAwaitingQuorum ? "\nSTATUS=Waiting for a quorum" : "";
+        this.#hasSentStatus = this.#isAwaitingQuorum;
+        const error = this.#notify(`EXTEND_TIMEOUT_USEC=${EXTENSION_US}${status}`);
         if (error !== null) log.warn("failed to ask systemd for more time", { error });
         wait();
       });
@@ -49,38 +52,43 @@ export class ServiceManager {
     return () => timer.cancel();
   }
 
-  /** Clients are served. From now on the watchdog is fed. */
+  /** Adds the reason for the delay to later timeout extensions, for `systemctl status`. */
+  awaitingQuorum(): void {
+    this.#isAwaitingQuorum = true;
+  }
+
+  /** Reports that the member serves clients, and starts the watchdog pings. */
   ready(): void {
     const { log } = this.#ports;
     log.info("notifying init daemon");
-    const error = this.#tell("READY=1");
+    const error = this.#notify(this.#hasSentStatus ? "READY=1\nSTATUS=" : "READY=1");
     if (error === null) log.info("successfully notified init daemon");
     else log.error("failed to notify systemd for readiness", { error });
     const intervalMs = watchdogIntervalMs(this.#ports.environment, this.#ports.pid);
-    if (intervalMs !== null) this.#feed(intervalMs);
+    if (intervalMs !== null) this.#pingWatchdog(intervalMs);
   }
 
-  /** The process ends in good order, which may take its time. */
+  /** Reports that a graceful shutdown has started. */
   stopping(): void {
-    const error = this.#tell("STOPPING=1");
+    const error = this.#notify("STOPPING=1");
     if (error !== null) this.#ports.log.warn("failed to notify systemd of the stop", { error });
   }
 
-  #feed(intervalMs: number): void {
+  #pingWatchdog(intervalMs: number): void {
     const { log, timers } = this.#ports;
-    const error = this.#tell("WATCHDOG=1");
+    const error = this.#notify("WATCHDOG=1");
     if (error !== null) log.warn("failed to notify systemd's watchdog", { error });
-    timers.after(intervalMs, () => this.#feed(intervalMs));
+    timers.after(intervalMs, () => this.#pingWatchdog(intervalMs));
   }
 
-  /** Null, or why it was not told. */
-  #tell(message: string): string | null {
+  /** Returns the error message, or null on success or without a service manager. */
+  #notify(message: string): string | null {
     const socket = this.#ports.environment["NOTIFY_SOCKET"] ?? "";
     return socket === "" ? null : (this.#ports.send ?? sendDatagram)(socket, message);
   }
 }
 
-/** Half of what is allowed, as systemd recommends; null where nobody watches this process. */
+/** Half of the watchdog timeout, as systemd recommends. Null if this process has no watchdog. */
 export function watchdogIntervalMs(environment: Environment, pid: number): number | null {
   const limitUs = Number(environment["WATCHDOG_USEC"] ?? "0");
   const watched = environment["WATCHDOG_PID"] ?? "";

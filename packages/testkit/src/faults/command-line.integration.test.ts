@@ -103,7 +103,15 @@ function logLines(stderr: string): LogLine[] {
 }
 
 /** How a run tells what is wrong. */
-type Where = "usage" | "verify" | "discovery" | "fatal" | "log";
+type Where = "usage" | "verify" | "fatal" | "log" | keyof typeof startupFailures;
+
+/** The fatal log message for each cause. */
+const startupFailures = {
+  bootstrap: "failed to bootstrap the member",
+  data: "failed to open the data directory",
+  corrupt: "the data directory is corrupt",
+  listen: "failed to listen",
+};
 
 interface Row {
   readonly args: readonly string[];
@@ -214,16 +222,16 @@ const rows: readonly Row[] = [
   {
     args: ["--initial-cluster=a=http://127.0.0.1:2380"],
     code: 1,
-    where: "discovery",
+    where: "bootstrap",
     text: /^couldn't find local name "default" in the initial cluster configuration$/,
   },
   {
     args: ["--data-dir=a-file", ...free],
     code: 1,
-    where: "discovery",
+    where: "data",
     text: /^cannot access data directory: .*a-file: not a directory$/,
   },
-  { args: ["--data-dir=/proc/none", ...free], code: 1, where: "discovery", text: /\/proc\/none/ },
+  { args: ["--data-dir=/proc/none", ...free], code: 1, where: "data", text: /\/proc\/none/ },
   {
     args: ["--data-dir=with-proxy", ...free],
     code: 1,
@@ -239,20 +247,20 @@ const rows: readonly Row[] = [
   {
     args: ["--data-dir=of-go", ...free],
     code: 1,
-    where: "discovery",
+    where: "corrupt",
     text: /bbolt.*of-go.*snap\/db/,
   },
   {
     args: ["--data-dir=broken-store", ...free],
     code: 1,
-    where: "discovery",
+    where: "corrupt",
     text: /kvorum\.mdb at offset \d+\)$/,
   },
-  { args: ["--data-dir=broken-log", ...free], code: 1, where: "discovery", text: /member\/wal/ },
+  { args: ["--data-dir=broken-log", ...free], code: 1, where: "corrupt", text: /member\/wal/ },
   {
     args: ["--wal-dir=a-file", "--data-dir=fresh1", ...free],
     code: 1,
-    where: "discovery",
+    where: "data",
     text: /a-file.*not a directory/,
   },
   {
@@ -262,7 +270,7 @@ const rows: readonly Row[] = [
       "--advertise-client-urls=http://127.0.0.1:1",
     ],
     code: 1,
-    where: "discovery",
+    where: "listen",
     text: /^listen tcp: address 99999: invalid port$/,
   },
   {
@@ -273,7 +281,7 @@ const rows: readonly Row[] = [
       "--listen-peer-urls=http://127.0.0.1:0",
     ],
     code: 1,
-    where: "discovery",
+    where: "listen",
     text: /^listen tcp 192\.0\.2\.1:2379: bind: cannot assign requested address$/,
   },
 ];
@@ -323,10 +331,13 @@ function message(stderr: string, where: Where): string | null {
   switch (where) {
     case "verify":
       return lines.find(({ msg }) => msg === "failed to verify flags")?.error ?? null;
-    case "discovery":
+    case "bootstrap":
+    case "data":
+    case "corrupt":
+    case "listen":
       return (
-        lines.find(({ level, msg }) => level === "fatal" && msg === "discovery failed")?.error ??
-        null
+        lines.find(({ level, msg }) => level === "fatal" && msg === startupFailures[where])
+          ?.error ?? null
       );
     default:
       return lines.find(({ level }) => level === "fatal" || level === "panic")?.msg ?? null;
@@ -361,7 +372,7 @@ test("a port in use ends the start and leaves no data behind", { skip }, async (
     assertClean(result, flags.join(" "));
     assert.equal(result.code, 1, result.stderr);
     assert.equal(
-      message(result.stderr, "discovery"),
+      message(result.stderr, "listen"),
       `listen tcp 127.0.0.1:${port}: bind: address already in use`,
     );
     assert.ok(!readdirSync(directory.path).includes("port-in-use"));
@@ -376,7 +387,7 @@ test("a directory in use is left alone, and its member goes on", { skip }, async
   const result = await run([`--data-dir=${member.dataDirectory}`, ...free]);
   assertClean(result, "directory in use");
   assert.equal(result.code, 1);
-  assert.match(message(result.stderr, "discovery") ?? "", /lock/);
+  assert.match(message(result.stderr, "data") ?? "", /lock/);
   await client.invoke("KV/Put", { key: Buffer.from("a"), value: Buffer.from("2") });
   client.close();
   await member.kill();

@@ -173,7 +173,7 @@ test("stack traces name lines of the sources, also after a part was loaded", { s
   using directory = TemporaryDirectory.create({ name: "places" });
   const file = join(directory.path, "file");
   writeFileSync(file, "");
-  const failures = { off: "discovery failed", on: "the proxy cannot start" };
+  const failures = { off: "failed to listen", on: "the proxy cannot start" };
   for (const [proxy, message] of Object.entries(failures)) {
     const argv = [
       ...[join(repositoryRoot, "dist", "etcd.cjs"), "--proxy", proxy, "--data-dir", "data"],

@@ -22,7 +22,11 @@ test("a member itself tells of its readiness, its life and its stop", { skip }, 
       command: { ...command!, argv: ["/usr/bin/env", ...settings, ...command!.argv] },
     });
     const { pid } = member;
-    const texts = ["READY=1", "WATCHDOG=1", "WATCHDOG=1"];
+    // On a loaded host, startup can take long enough for a timeout extension.
+    let first = await receiver.next();
+    while (first.text.startsWith("EXTEND_TIMEOUT_USEC=")) first = await receiver.next();
+    assert.deepEqual([first.pid, first.text.split("\n")[0]], [pid, "READY=1"]);
+    const texts = ["WATCHDOG=1", "WATCHDOG=1"];
     for (const text of texts) assert.deepEqual(await receiver.next(), { pid, text });
     process.kill(pid!, "SIGTERM");
     let last = await receiver.next();
