@@ -1,5 +1,6 @@
 /** What etcdctl and etcdutl share: how a command line is read, and how results, help and errors are put. */
 
+export { formatSize } from "@kvorum/base";
 export type { Command, CommandCall, Run } from "./command.ts";
 export { findCommand, firstPositional, type Lookup, suggestions } from "./command-lookup.ts";
 export { completionAnswer } from "./completion.ts";
@@ -28,7 +29,6 @@ export {
 export { ProcessTerminal, processArguments } from "./process-terminal.ts";
 export { writeProductNote } from "./product-note.ts";
 export { Progress } from "./progress.ts";
-export { formatSize } from "./size-text.ts";
 export { type Cell, tableText } from "./table.ts";
 export type { ChildResult, Terminal } from "./terminal.ts";
 export { checkTlsPair } from "./tls-pair.ts";
