@@ -74,6 +74,7 @@ export {
   type StartSnapshot,
 } from "./snapshot/snapshot-files.ts";
 export { LockedLog, readWalSnapshots } from "./wal/locked-log.ts";
+export { isVacantLogDirectory } from "./wal/log-directory.ts";
 export type { LogContents, SnapshotMarker, SnapshotRecords } from "./wal/log-reader.ts";
 export { purgeSegments } from "./wal/purge-segments.ts";
 export type { Repair } from "./wal/repair.ts";

@@ -14,7 +14,7 @@
  * Not here: choosing the snapshot (snapshot/), the entries in memory (raft's storage).
  */
 
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { assert } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import type { raftpb, walpb } from "@kvorum/proto";
@@ -22,6 +22,7 @@ import { StorageError } from "../errors.ts";
 import type { FileSystem, OpenFile } from "../file-system.ts";
 import { WAL_FILL_PACE, WAL_RETAINED_BUFFER_BYTES, WAL_SEGMENT_BYTES } from "../limits.ts";
 import { addFirstRoom, rewriteTail } from "./first-segment.ts";
+import { FIRST_SEGMENT_DRAFT, prepareLogDirectory } from "./log-directory.ts";
 import { readLog, type SnapshotMarker } from "./log-reader.ts";
 import { RecordWriter } from "./record.ts";
 import { type Repair, readWithRepair } from "./repair.ts";
@@ -129,8 +130,8 @@ export class Wal {
   }
 
   /**
-   * Makes a new log with a snapshot record of index 0. It is built beside the directory and renamed
-   * into place, so that a crash leaves a whole log or none; durable on return.
+   * Creates a log with a snapshot record of index 0. The first segment gets its name only when it is
+   * complete, so a crash leaves a whole log or none. Durable on return.
    * @throws StorageError `exists` when the directory holds a log.
    */
   static create(options: WalOptions & { metadata: Uint8Array }): Wal {
@@ -138,19 +139,11 @@ export class Wal {
     if (Wal.exists(options)) {
       throw new StorageError("exists", { action: "create a log in", path: directory });
     }
-    // The rename below replaces an empty directory and nothing else; say so before any work.
-    if (fileSystem.status(directory) !== null && fileSystem.list(directory).length > 0) {
-      throw new StorageError("unusable", {
-        action: "create a log in",
-        path: directory,
-        cause: new Error("the directory holds other files"),
-      });
-    }
-    const building = `${directory}.tmp`;
-    fileSystem.removeTree(building);
-    fileSystem.makeDirectory(building);
+    prepareLogDirectory(fileSystem, directory);
+    const draft = join(directory, FIRST_SEGMENT_DRAFT);
+    fileSystem.remove(draft);
     const first = segmentName({ sequence: 0, index: 0 });
-    const file = fileSystem.open(join(building, first.name), "create");
+    const file = fileSystem.open(draft, "create");
     lockOrThrow(file);
     const writer = new RecordWriter({ crc: 0, capacityBytes: 1024 });
     writer.checksum();
@@ -162,10 +155,9 @@ export class Wal {
       segmentBytes: options.segmentBytes ?? WAL_SEGMENT_BYTES,
     });
     file.sync();
-    fileSystem.syncDirectory(building);
-    fileSystem.rename({ from: building, to: directory });
+    fileSystem.rename({ from: draft, to: join(directory, first.name) });
     file.renamedTo(join(directory, first.name));
-    fileSystem.syncDirectory(dirname(directory));
+    fileSystem.syncDirectory(directory);
     return new Wal(options, {
       metadata: options.metadata,
       state: null,
