@@ -2,7 +2,9 @@
 
 import { bool, type Command, int, text } from "@kvorum/command-line";
 import { globalFlags } from "./global-flags.ts";
-import { restoreFlags } from "./restore/restore-flags.ts";
+import { restoreFlags, statusFlags } from "./restore/restore-flags.ts";
+
+const walDirFlag = text("wal-dir", "the member's log directory, if it has a separate one");
 
 export const root: Command = {
   name: "etcdutl",
@@ -12,7 +14,7 @@ export const root: Command = {
     {
       name: "defrag",
       summary: "Defragments the storage of a stopped member",
-      flags: [text("data-dir", "the data directory of the stopped member")],
+      flags: [text("data-dir", "the data directory of the stopped member"), walDirFlag],
       load: async () => (await import("./commands/defrag.ts")).run,
     },
     {
@@ -20,9 +22,9 @@ export const root: Command = {
       summary: "Writes the data of a stopped member as a directory that Go etcd starts on",
       flags: [
         text("data-dir", "the data directory of the stopped member; it is not changed"),
-        text("wal-dir", "its log, where that has a directory of its own"),
+        walDirFlag,
         text("output-dir", "the directory to write; it must be absent or empty"),
-        text("output-wal-dir", "a directory of its own for the log that is written"),
+        text("output-wal-dir", "a separate directory for the new log"),
         text("target-version", "the etcd release to write for, X.Y; by default the cluster's"),
       ],
       load: async () => (await import("./commands/hand-back.ts")).run,
@@ -31,7 +33,7 @@ export const root: Command = {
       name: "hashkv",
       positionals: "<filename>",
       summary: "Prints the KV history hash of a given file",
-      flags: [int("rev", "maximum revision to hash; the latest one by default")],
+      flags: [int("rev", "maximum revision to hash; the latest one by default"), ...statusFlags],
       load: async () => (await import("./commands/hashkv.ts")).run,
     },
     {
@@ -39,6 +41,7 @@ export const root: Command = {
       summary: "Migrates the schema of a data directory to another version",
       flags: [
         text("data-dir", "the data directory of the stopped member"),
+        walDirFlag,
         text("target-version", "the etcd release that is to open it, X.Y"),
         bool("force", "set the version even where the data may not fit it"),
       ],
@@ -59,6 +62,7 @@ export const root: Command = {
           name: "status",
           positionals: "<filename>",
           summary: "Prints what a snapshot file holds",
+          flags: statusFlags,
           load: async () => (await import("./commands/snapshot-status.ts")).run,
         },
       ],

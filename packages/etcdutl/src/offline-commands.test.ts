@@ -6,12 +6,14 @@ import {
   copyFileSync,
   cpSync,
   existsSync,
+  lstatSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
+  symlinkSync,
   truncateSync,
   writeFileSync,
 } from "node:fs";
@@ -100,7 +102,7 @@ test("snapshot status refuses what is none, by cause, and names the place of dam
   bytes.fill(0xff, 2 * 4096 + 16, 2 * 4096 + 24);
   writeFileSync(damaged, bytes);
   assert.match(
-    await refusal(1, "snapshot", "status", damaged),
+    await refusal(1, "snapshot", "status", damaged, "--skip-hash-check"),
     /^(invalid database: |snapshot file integrity check failed\. 1 errors found\.\n).*damaged\.db at offset 8192\)$/,
   );
 });
@@ -361,4 +363,95 @@ test("a database is left alone while its log is locked", async () => {
   assert.equal(statSync(join(directory, "member/snap/db")).ino, before);
   segment.close();
   await printed("defrag", "--data-dir", directory);
+});
+
+test("snapshot status and hashkv verify the checksum of a backup", async () => {
+  const intact = readFileSync(sample.snapshot);
+  const flipped = Buffer.from(intact);
+  // Unused space of the first page: only the checksum covers it.
+  flipped[1000]! ^= 1;
+  const path = join(root, "unverified.db");
+  for (const command of [["snapshot", "status"], ["hashkv"]]) {
+    for (const content of [flipped, intact.subarray(0, -5)]) {
+      writeFileSync(path, content);
+      assert.match(
+        await refusal(1, ...command, path),
+        /integrity check failed.*\n.*unverified\.db/,
+      );
+      await printed(...command, path, "--skip-hash-check");
+    }
+    writeFileSync(path, intact.subarray(0, -32));
+    await printed(...command, path);
+  }
+});
+
+test("member/snap/db of a Kvorum member stands for its store", async () => {
+  const path = join(sample.dataDirectory, "member/snap/db");
+  const { stdout, stderr } = await etcdutl("hashkv", path);
+  assert.equal(stdout, `${sample.hash}, 7, -1\n`);
+  assert.match(stderr, /keeps its data in kvorum\.mdb instead of db/);
+  await printed("snapshot", "status", path);
+  await printed("snapshot", "restore", path, "--skip-hash-check", "--data-dir", fresh());
+});
+
+test("offline commands name a corrupt store and do not modify it", async () => {
+  const directory = fresh();
+  cpSync(sample.dataDirectory, directory, { recursive: true });
+  const path = join(directory, "member/snap/kvorum.mdb");
+  const content = readFileSync(path);
+  const truncated = content.subarray(0, content.length / 2);
+  writeFileSync(path, truncated);
+  for (const words of [
+    ["snapshot", "status", path],
+    ["hashkv", path],
+    ["defrag", "--data-dir", directory],
+    ["migrate", "--data-dir", directory, "--target-version", "3.7"],
+    ["hand-back", "--data-dir", directory, "--output-dir", fresh()],
+  ]) {
+    const { stderr, exitCode } = await etcdutl(...words);
+    assert.ok(exitCode !== 0 && stderr.includes("truncated") && stderr.includes(path), stderr);
+    assert.ok(readFileSync(path).equals(truncated), words[0]);
+  }
+});
+
+test("offline commands support a log directory that is a link to a new volume", async () => {
+  const newVolume = (): string => {
+    const [volume, link] = [fresh(), fresh()];
+    mkdirSync(join(volume, "lost+found"), { recursive: true });
+    symlinkSync(volume, link);
+    return link;
+  };
+  const segmentName = "0000000000000000-0000000000000000.wal";
+  const log = newVolume();
+  const data = ["--data-dir", fresh()];
+  await printed("snapshot", "restore", sample.snapshot, ...data, "--wal-dir", log);
+  assert.deepEqual(readdirSync(log), [segmentName, "lost+found"]);
+  assert.ok(lstatSync(log).isSymbolicLink());
+
+  const migrate = ["migrate", ...data, "--target-version", "3.6"];
+  assert.match(await refusal(1, ...migrate), /pass --wal-dir/);
+  await printed(...migrate, "--wal-dir", log);
+  assert.match(
+    (await etcdutl(...migrate)).stderr,
+    /\tstorage version up-to-date\t\{"storage-version": "3\.6"\}/,
+  );
+
+  const segment = new NodeFileSystem().open(join(log, segmentName), "write");
+  assert.ok(segment.lock());
+  assert.match(await refusal(2, "defrag", ...data, "--wal-dir", log), /a member is running/);
+  segment.close();
+  await printed("defrag", ...data, "--wal-dir", log);
+
+  const output = newVolume();
+  const source = ["--data-dir", sample.dataDirectory];
+  await printed("hand-back", ...source, "--output-dir", fresh(), "--output-wal-dir", output);
+  assert.deepEqual(readdirSync(output), [segmentName, "lost+found"]);
+});
+
+test("migrate --force logs what etcd logs", async () => {
+  const data = ["--data-dir", fresh()];
+  await printed("snapshot", "restore", sample.snapshot, ...data);
+  const { stderr } = await etcdutl("migrate", ...data, "--target-version", "3.8", "--force");
+  assert.match(stderr, /\tinfo\t.*\tnormal migrate failed, trying with force\t/);
+  assert.match(stderr, /\twarn\t.*\tforcefully set storage version\t\{"storage-version": "3\.8"\}/);
 });

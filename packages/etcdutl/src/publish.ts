@@ -1,7 +1,7 @@
 /**
- * The last step of whoever makes a data directory: what was built under other names gets its own. A
- * log may have a place apart from the data, and a Go member that finds one without the other starts
- * empty, so nothing lies between the two renames.
+ * The last step in creating a data directory: moving what was built under temporary names into place.
+ * The log may have a separate directory. A Go member that finds only one of the two starts empty, so
+ * nothing else happens between the two moves.
  */
 
 import { dirname, join, relative, sep } from "node:path";
@@ -9,27 +9,38 @@ import type { FileSystem } from "@kvorum/storage";
 
 export interface NewDirectory {
   readonly from: string;
+  /** If this is the parent of `from`, the files of `from` are moved up into it. */
   readonly to: string;
 }
 
 /**
- * Where a log is built: inside the data that get their name as a whole, if its place is in there, else
- * beside its place; `apart` is then to be published before the data.
- * @param walDirectory - absolute, as both of `data`
+ * Chooses where to build the log:
+ * - inside the new data, if it belongs there;
+ * - inside its directory, if that exists, because a mount point or a symbolic link cannot be replaced;
+ * - otherwise next to its directory.
+ *
+ * `apart` must be published before the data.
+ * @param walDirectory - absolute, like both paths of `data`
  */
 export function placeOfLog(
   walDirectory: string,
-  { data, suffix }: { readonly data: NewDirectory; readonly suffix: string },
+  options: {
+    readonly fileSystem: FileSystem;
+    readonly data: NewDirectory;
+    readonly suffix: string;
+  },
 ): { readonly directory: string; readonly apart: readonly NewDirectory[] } {
+  const { fileSystem, data, suffix } = options;
   const inside = relative(data.to, walDirectory);
   if (inside !== "" && inside.split(sep)[0] !== "..") {
     return { directory: join(data.from, inside), apart: [] };
   }
-  const directory = walDirectory + suffix;
+  const exists = fileSystem.status(walDirectory) !== null;
+  const directory = exists ? join(walDirectory, suffix) : walDirectory + suffix;
   return { directory, apart: [{ from: directory, to: walDirectory }] };
 }
 
-/** Makes the names durable that lead from a directory to the log in it. */
+/** Syncs every directory on the path from `directory` down to the parent of `log`. */
 export function syncWayTo(fileSystem: FileSystem, log: string, directory: string): void {
   for (let path = dirname(log); path.startsWith(directory); path = dirname(path)) {
     fileSystem.syncDirectory(path);
@@ -37,19 +48,28 @@ export function syncWayTo(fileSystem: FileSystem, log: string, directory: string
 }
 
 /**
- * Durable on return; after an error, none of them is there.
+ * Durable on return. After an error, nothing is published.
  * @param built - complete directories, the log before the data. The targets are absent or empty.
  */
 export function publish(fileSystem: FileSystem, built: readonly NewDirectory[]): void {
-  const named: string[] = [];
+  const published: string[] = [];
+  const move = (from: string, to: string): void => {
+    fileSystem.rename({ from, to });
+    published.push(to);
+  };
   try {
     for (const { from, to } of built) {
-      fileSystem.rename({ from, to });
-      named.push(to);
-      fileSystem.syncDirectory(dirname(to));
+      if (dirname(from) === to) {
+        for (const name of fileSystem.list(from)) move(join(from, name), join(to, name));
+        fileSystem.removeTree(from);
+        fileSystem.syncDirectory(to);
+      } else {
+        move(from, to);
+        fileSystem.syncDirectory(dirname(to));
+      }
     }
   } catch (error) {
-    for (const path of named) fileSystem.removeTree(path);
+    for (const path of published) fileSystem.removeTree(path);
     throw error;
   }
 }

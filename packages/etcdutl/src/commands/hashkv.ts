@@ -9,17 +9,18 @@ import { RequestError } from "@kvorum/proto";
 import { loadState, runToEnd } from "../database/load-state.ts";
 import { requireArguments } from "../framework-error.ts";
 import { foreseen } from "./foreseen.ts";
-import { openToRead, requireFile } from "./open-file.ts";
+import { openBackup } from "./open-backup.ts";
+import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";
 
 /** `hashkv <file>`: what the server's HashKV gives, without a change to the file. */
 export async function run(call: CommandCall): Promise<number> {
   const { flags, terminal } = call;
   requireArguments(call, 1);
-  const path = call.args[0]!;
+  const path = databaseArgument(call);
   const format = outputFormat(flags);
   requireFile(path);
-  const file = await openToRead(call, path, {
+  const file = await openBackup(call, path, {
     exitCode: ExitCode.BadConnection,
     timeoutNs: flags.int("timeout"),
   });

@@ -1,4 +1,3 @@
-import { join } from "node:path";
 import {
   compareVersions,
   formatVersion,
@@ -14,6 +13,7 @@ import {
   databasePath,
   type MemberDatabase,
   openMemberDatabase,
+  walDirectoryOf,
 } from "../database/member-database.ts";
 import { requireArguments, requireFlags } from "../framework-error.ts";
 import { type LogFields, writeLog } from "../log-line.ts";
@@ -45,7 +45,7 @@ export async function run(call: CommandCall): Promise<number> {
     const database = await openMemberDatabase(call, path, { fileSystem, timers: systemTimers });
     try {
       const entries = (): readonly raftpb.Entry[] =>
-        newestEntries(fileSystem, join(dataDirectory, "member", "wal"));
+        newestEntries(fileSystem, walDirectoryOf(call));
       await migrate(database, { target, entries, log, isForced: flags.bool("force") });
     } finally {
       await database.close();
@@ -87,13 +87,13 @@ async function migrate(
     const isOverruled =
       options.isForced && error instanceof MigrationError && target.major === OLDEST_SCHEMA.major;
     if (!isOverruled) throw error;
-    log("normal migrate failed, trying with force", { error: error.message }, "warn");
+    log("normal migrate failed, trying with force", { error: error.message });
     setSchemaVersion(content, target);
     await database.save();
     if (compareVersions(target, OLDEST_SCHEMA) === 0)
       log("forcefully cleared storage version", {}, "warn");
     else {
-      const version = { "storage-version": formatVersion(target) };
+      const version = { "storage-version": schemaVersionText(target) };
       log("forcefully set storage version", version, "warn");
     }
   }
@@ -124,7 +124,9 @@ function parseTarget(text: string): MinorVersion {
 /** What a start would read from the log. */
 function newestEntries(fileSystem: FileSystem, directory: string): readonly raftpb.Entry[] {
   if (!Wal.exists({ fileSystem, directory })) {
-    throw new MigrationError(`failed to open wal: there is no log in ${directory}`);
+    throw new MigrationError(
+      `failed to open wal: there is no log in ${directory} (if it has a separate directory, pass --wal-dir)`,
+    );
   }
   const log = LockedLog.open({ fileSystem, directory, mayRepair: false });
   try {

@@ -1,12 +1,32 @@
 /** Opens the database file that a command line names, with etcdutl's messages where it cannot. */
 
+import { existsSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
 import { CorruptionError } from "@kvorum/base";
 import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-line";
 import { systemTimers } from "@kvorum/http2";
-import { type FileSystem, NodeFileSystem } from "@kvorum/storage";
+import { BBOLT_FILE, type FileSystem, LMDB_FILE, NodeFileSystem } from "@kvorum/storage";
 import { type DatabaseFile, openDatabaseFile } from "../database/database-file.ts";
 import { type FileLock, lockDatabase } from "../database/file-lock.ts";
+import { writeLog } from "../log-line.ts";
 import { foreseen } from "./foreseen.ts";
+
+/**
+ * The file that the command's argument names. Runbooks for Go etcd pass `member/snap/db`, which a
+ * Kvorum member does not have; its store is used instead.
+ */
+export function databaseArgument({ args, terminal }: CommandCall): string {
+  const path = args[0]!;
+  const store = join(dirname(path), LMDB_FILE);
+  if (basename(path) !== BBOLT_FILE || existsSync(path) || !existsSync(store)) return path;
+  writeLog(terminal, {
+    level: "info",
+    caller: "commands/open-file.ts",
+    message: `this member keeps its data in ${LMDB_FILE} instead of ${BBOLT_FILE}; using that file`,
+    fields: { path: store },
+  });
+  return store;
+}
 
 /** @throws CommandError `stat <path>: no such file or directory` */
 export function requireFile(path: string, fileSystem: FileSystem = new NodeFileSystem()): void {

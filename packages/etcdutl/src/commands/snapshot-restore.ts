@@ -14,16 +14,16 @@ import { checkTargets, leaveMark, restore } from "../restore/restore.ts";
 import { RestoreError } from "../restore/restore-error.ts";
 import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";
 import { foreseen } from "./foreseen.ts";
-import { openToRead } from "./open-file.ts";
+import { databaseArgument, openToRead } from "./open-file.ts";
 import { parseRelease } from "./parse-release.ts";
 
 /** `snapshot restore <file>` */
 export async function run(call: CommandCall): Promise<number> {
   const { args, flags, terminal } = call;
-  const path = args[0];
-  if (args.length !== 1 || path === undefined) {
+  if (args.length !== 1) {
     throw badArguments("snapshot restore requires exactly one argument");
   }
+  const path = databaseArgument(call);
   const bumpRevision = flags.int("bump-revision");
   if (bumpRevision > 0n !== flags.bool("mark-compacted")) {
     throw badArguments("--mark-compacted required if --revision-bump > 0");

@@ -13,7 +13,8 @@ import { fastCrc32c } from "@kvorum/storage";
 import { type DatabaseFile, lastRevision } from "../database/database-file.ts";
 import { loadState } from "../database/load-state.ts";
 import { foreseen } from "./foreseen.ts";
-import { openToRead, requireFile } from "./open-file.ts";
+import { openBackup } from "./open-backup.ts";
+import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";
 
 interface SnapshotStatus {
@@ -29,13 +30,13 @@ interface SnapshotStatus {
 
 /** `snapshot status <file>`: of a saved snapshot or of a member's database. */
 export async function run(call: CommandCall): Promise<number> {
-  const path = call.args[0];
-  if (call.args.length !== 1 || path === undefined) {
+  if (call.args.length !== 1) {
     throw badArguments("snapshot status requires exactly one argument");
   }
+  const path = databaseArgument(call);
   requireFile(path);
   const format = outputFormat(call.flags);
-  const file = await openToRead(call, path, { exitCode: ExitCode.Error, timeoutNs: 0n });
+  const file = await openBackup(call, path, { exitCode: ExitCode.Error, timeoutNs: 0n });
   const progress = new Progress(call.terminal);
   try {
     const { database } = file;

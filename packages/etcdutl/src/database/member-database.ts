@@ -11,6 +11,7 @@ import { type CommandCall, CommandError, ExitCode, type Terminal } from "@kvorum
 import {
   type BackendView,
   BBOLT_FILE,
+  checkLmdbFile,
   EditedView,
   exportBbolt,
   exportedBuckets,
@@ -60,6 +61,11 @@ export function databasePath(fileSystem: FileSystem, dataDirectory: string): str
   return fileSystem.status(own) === null ? join(snapDirectory, BBOLT_FILE) : own;
 }
 
+/** The log directory that --data-dir and --wal-dir select. */
+export function walDirectoryOf({ flags }: CommandCall): string {
+  return flags.string("wal-dir") || join(flags.string("data-dir"), "member", "wal");
+}
+
 /** @throws CommandError with exit code 2 where a member keeps it locked for --timeout. */
 export async function openMemberDatabase(
   call: CommandCall,
@@ -79,6 +85,7 @@ async function openOwn(call: CommandCall, path: string, ports: Ports): Promise<M
   });
   let backend: LmdbBackend;
   try {
+    checkLmdbFile(fileSystem, path, "pages");
     backend = LmdbBackend.open({ directory: join(path, ".."), ...ports, onFailure: () => {} });
   } catch (error) {
     lock.close();
@@ -145,7 +152,7 @@ async function openForeign(call: CommandCall, path: string, ports: Ports): Promi
     kind: "exclusive",
     timeoutNs: call.flags.int("timeout"),
     terminal: call.terminal,
-    isMemberRunning: () => isLogLocked(fileSystem, join(path, "..", "..", "wal")),
+    isMemberRunning: () => isLogLocked(fileSystem, walDirectoryOf(call)),
   });
   if (lock === null) throw lockedError(path);
   let database: DatabaseFile;
@@ -239,8 +246,8 @@ function isLogLocked(fileSystem: FileSystem, directory: string): boolean {
 }
 
 /**
- * A member that has its log elsewhere (--wal-dir) can be running in spite of the lock: its online
- * `defrag` gives the lock up for an instant, and then replaces the file.
+ * A member whose log directory was not specified can be running despite the lock: its online `defrag`
+ * releases the lock for an instant and then replaces the file.
  */
 function requireCurrent(lock: FileLock, path: string): void {
   if (!lock.isCurrent()) throw lockedError(path);

@@ -367,7 +367,7 @@ test("handBack() reads and writes logs in directories of their own", async () =>
   const member = await memberWith({ entries: [adds(OWN), put("a")], applied: 2 });
   const walDirectory = join(member.root, "log");
   fs.renameSync(join(member.dataDirectory, "member", "wal"), walDirectory);
-  await assert.rejects(handBackOf(member, null), /no log is in .*has it a directory of its own/);
+  await assert.rejects(handBackOf(member, null), /no log is in .*pass --wal-dir/);
   const outputWalDirectory = join(member.root, "output-log");
   await handBackOf(member, null, { walDirectory, outputWalDirectory });
   assert.equal(read(member.outputDirectory, outputWalDirectory).snapshot!.metadata!.index, 2);

@@ -25,6 +25,7 @@ import {
   exportedView,
   type FileSystem,
   fastCrc32c,
+  isVacantLogDirectory,
   LMDB_FILE,
   LmdbBackend,
   SnapshotFiles,
@@ -78,14 +79,17 @@ const ALONE_PEER_URL = "http://localhost:2380";
 export async function handBack(options: HandBackOptions): Promise<void> {
   const { fileSystem, outputDirectory, log } = options;
   checkOutput(fileSystem, outputDirectory);
-  if (options.outputWalDirectory !== null) checkOutput(fileSystem, options.outputWalDirectory);
+  const { outputWalDirectory } = options;
+  if (outputWalDirectory !== null && !isVacantLogDirectory(fileSystem, outputWalDirectory)) {
+    checkOutput(fileSystem, outputWalDirectory);
+  }
   const source = await openSource(options);
   const target = resolve(outputDirectory);
   const building = `${target}${BUILDING_SUFFIX}`;
   const data = { from: building, to: target };
   const { directory: buildingLog, apart } = placeOfLog(
     resolve(options.outputWalDirectory ?? join(target, "member", "wal")),
-    { data, suffix: BUILDING_SUFFIX },
+    { fileSystem, data, suffix: BUILDING_SUFFIX },
   );
   try {
     fileSystem.removeTree(building);

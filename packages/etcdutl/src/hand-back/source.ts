@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { etcdserverpb } from "@kvorum/proto";
 import {
   BBOLT_FILE,
+  checkLmdbFile,
   type FileSystem,
   LMDB_FILE,
   LOCK_FILE,
@@ -50,7 +51,9 @@ export function lockSource(options: {
   }
   const walDirectory = options.walDirectory ?? join(dataDirectory, "member", "wal");
   if (!Wal.exists({ fileSystem, directory: walDirectory })) {
-    throw new HandBackError(`no log is in ${walDirectory} (has it a directory of its own?)`);
+    throw new HandBackError(
+      `no log is in ${walDirectory} (if it has a separate directory, pass --wal-dir)`,
+    );
   }
   const lock = takeLock(fileSystem, join(dataDirectory, "member", LOCK_FILE));
   try {
@@ -59,7 +62,11 @@ export function lockSource(options: {
     return {
       memberId,
       metadata: log.records.metadata,
-      copyStore: (to) => copyFile(fileSystem, { from: store, to }),
+      copyStore: (to) => {
+        // Verify the original, so that an error names it and not the temporary copy.
+        checkLmdbFile(fileSystem, store, "records");
+        return copyFile(fileSystem, { from: store, to });
+      },
       readTail: (appliedIndex) => readTail(log, appliedIndex),
       release: () => {
         log.close();

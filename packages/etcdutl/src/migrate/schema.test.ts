@@ -45,5 +45,5 @@ test("setSchemaVersion() keeps a record from 3.6 on", () => {
   assert.equal(bytesToUtf8(content.get("meta", key)!), "3.6.0");
   setSchemaVersion(content, v(5));
   assert.equal(content.get("meta", key), undefined);
-  assert.deepEqual([v(5), v(6)].map(schemaVersionText), ["3.5", "3.6.0"]);
+  assert.deepEqual([v(5), v(6)].map(schemaVersionText), ["3.5", "3.6"]);
 });

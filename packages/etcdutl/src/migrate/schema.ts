@@ -95,9 +95,9 @@ export function setSchemaVersion(content: Content, version: MinorVersion): void 
   else content.delete("meta", STORAGE_VERSION);
 }
 
-/** As etcd writes it in its logs. */
+/** The format of the log field `storage-version`. */
 export function schemaVersionText(version: MinorVersion): string {
-  return isNamed(version) ? formatVersion(version) : `${version.major}.${version.minor}`;
+  return `${version.major}.${version.minor}`;
 }
 
 function isNamed(version: MinorVersion): boolean {

@@ -1,10 +1,15 @@
-import { type FlagSpec, text } from "@kvorum/command-line";
+import { bool, type FlagSpec, text } from "@kvorum/command-line";
 
 const TEN_GIBIBYTES = 10_737_418_240n;
 
+/** The flags of commands that only inspect a snapshot. */
+export const statusFlags: readonly FlagSpec[] = [
+  bool("skip-hash-check", "do not verify the checksum of a saved snapshot"),
+];
+
 export const restoreFlags: readonly FlagSpec[] = [
   text("data-dir", "the directory to make; by default <name>.etcd"),
-  text("wal-dir", "a directory of its own for the log"),
+  text("wal-dir", "a separate directory for the log; it must be absent or empty"),
   text("name", "name of the member", "default"),
   text(
     "initial-cluster",

@@ -21,6 +21,7 @@ import {
   EditedView,
   exportBbolt,
   type FileSystem,
+  isVacantLogDirectory,
   RESTORED_PART,
   revisionKey,
   SnapshotFiles,
@@ -79,7 +80,9 @@ export function checkTargets(
   if (!isFree) {
     throw new RestoreError(`data-dir "${dataDirectory}" not empty or could not be read`);
   }
-  if (walDirectory !== null && fileSystem.status(walDirectory) !== null) {
+  // Unlike etcd, accept an empty directory: a mount point always exists.
+  const exists = walDirectory !== null && fileSystem.status(walDirectory) !== null;
+  if (exists && !isVacantLogDirectory(fileSystem, walDirectory)) {
     throw new RestoreError(`wal-dir "${walDirectory}" exists`);
   }
 }
@@ -103,7 +106,7 @@ export async function restore(database: DatabaseFile, options: RestoreOptions): 
   const data = { from: building, to: join(dataDirectory, "member") };
   const { directory: buildingLog, apart } = placeOfLog(
     resolve(options.walDirectory ?? join(data.to, "wal")),
-    { data, suffix: BUILDING_LOG_SUFFIX },
+    { fileSystem, data, suffix: BUILDING_LOG_SUFFIX },
   );
   const snapDirectory = join(building, "snap");
   const index = cluster.members.length;

@@ -1,6 +1,6 @@
 /**
- * The SHA-256 that `snapshot save` puts behind the database. A database consists of whole pages, so
- * what remains tells whether there is one.
+ * The SHA-256 that `snapshot save` appends to the database. A database consists of whole pages, so
+ * the file size shows whether the checksum is present.
  */
 
 import { createHash } from "node:crypto";
@@ -12,15 +12,18 @@ const SECTOR_BYTES = 512;
 const CHECKSUM_BYTES = 32;
 const CHUNK_BYTES = 1 << 20;
 
-/** @throws RestoreError where it is missing or wrong. */
+/** @throws RestoreError if the checksum is wrong, incomplete, or missing and not optional. */
 export function verifySnapshotChecksum(options: {
   readonly fileSystem: FileSystem;
   readonly path: string;
+  /** Accept a database without a checksum, such as one from a data directory. */
+  readonly isOptional?: boolean;
   readonly onProgress: (doneBytes: number) => void;
 }): void {
   const file = options.fileSystem.open(options.path, "read");
   try {
     const sizeBytes = file.sizeBytes();
+    if (options.isOptional === true && sizeBytes % SECTOR_BYTES === 0) return;
     if (sizeBytes % SECTOR_BYTES !== CHECKSUM_BYTES) {
       throw new RestoreError("snapshot missing hash but --skip-hash-check=false");
     }

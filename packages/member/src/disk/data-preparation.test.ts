@@ -340,6 +340,7 @@ test("prepareData() takes the received database where a crash came before Go's e
   });
   assert.deepEqual(fs.readdirSync(snap).sort(), [
     "0000000000000002-0000000000000004.snap",
+    "db.README",
     "db.imported",
     "kvorum.mdb",
     "kvorum.mdb-lock",
@@ -648,7 +649,7 @@ test("prepareData() can be cut off at any change of the disk, and begins or ends
     });
     // The member removes what begins with tmp when it opens the directory.
     const names = fs.readdirSync(snap).filter((name) => !name.startsWith("tmp"));
-    assert.deepEqual(names.sort(), ["db.imported", "kvorum.mdb", "kvorum.mdb-lock"]);
+    assert.deepEqual(names.sort(), ["db.README", "db.imported", "kvorum.mdb", "kvorum.mdb-lock"]);
   }
   assert.ok(seen.before > 5 && seen.after > 2, JSON.stringify(seen));
 });

@@ -49,7 +49,10 @@ export async function takeOverGoMember(
   const { snapDirectory, walDirectory } = directory;
   const database = join(snapDirectory, BBOLT_FILE);
   if (!directory.hasWal) {
-    throw refusal(database, `its log is not in ${walDirectory}; has it a directory of its own?`);
+    throw refusal(
+      database,
+      `its log is not in ${walDirectory}; if it has a separate directory, pass --wal-dir`,
+    );
   }
   // A Go member locks its log as we do: while it runs, this ends here.
   const log = LockedLog.open({

@@ -122,7 +122,11 @@ test("a copy takes the place of an open store", async () => {
   const reopened = openAt(directory);
   assert.equal(Buffer.from(reopened.getRevision(300, 0)!).toString(), "value 300");
   await reopened.close();
-  assert.deepEqual(fs.readdirSync(directory).sort(), ["kvorum.mdb", "kvorum.mdb-lock"]);
+  assert.deepEqual(fs.readdirSync(directory).sort(), [
+    "db.README",
+    "kvorum.mdb",
+    "kvorum.mdb-lock",
+  ]);
 });
 
 test("copies.take() refuses what is no store, and what was cut", async () => {

@@ -17,6 +17,7 @@ import type { ReadableFile } from "../backend/lmdb-format.ts";
 import { LMDB_FILE } from "../backend/lmdb-store-files.ts";
 import { verifyLmdbFile } from "../backend/lmdb-verifier.ts";
 import { metaKeys } from "../backend/meta-keys.ts";
+import { writeStoreReadme } from "../backend/store-readme.ts";
 import type { FileSystem } from "../file-system.ts";
 import { buildStore, giveWay } from "./exchange.ts";
 
@@ -79,7 +80,10 @@ export function lmdbEngine(ports: {
   openCommitThread?: () => CommitThread;
 }): BackendEngine {
   return {
-    open: ({ directory, onFailure }) => LmdbBackend.open({ ...ports, directory, onFailure }),
+    open: ({ directory, onFailure }) => {
+      writeStoreReadme(ports.fileSystem, directory);
+      return LmdbBackend.open({ ...ports, directory, onFailure });
+    },
     build: (options) => buildStore({ ...ports, ...options }),
     copies: lmdbCopies(ports.fileSystem, ports.timers),
   };

@@ -1,0 +1,37 @@
+/** Opens the file argument of a command that inspects a backup or a member's database. */
+
+import { type CommandCall, CommandError, ExitCode, Progress } from "@kvorum/command-line";
+import { NodeFileSystem } from "@kvorum/storage";
+import { RestoreError } from "../restore/restore-error.ts";
+import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";
+import { foreseen } from "./foreseen.ts";
+import { type LockedFile, openToRead } from "./open-file.ts";
+
+/**
+ * Verifies the SHA-256 of a saved snapshot first, unless --skip-hash-check is set. etcd does not,
+ * but a backup that passes inspection must also be restorable.
+ * @param options - see `openToRead`
+ */
+export async function openBackup(
+  call: CommandCall,
+  path: string,
+  options: { readonly exitCode: number; readonly timeoutNs: bigint },
+): Promise<LockedFile> {
+  const file = await openToRead(call, path, options);
+  if (call.flags.bool("skip-hash-check")) return file;
+  const fileSystem = new NodeFileSystem();
+  const progress = new Progress(call.terminal);
+  try {
+    progress.begin(`verifying ${path}`, file.database.sizeBytes);
+    const onProgress = (doneBytes: number): void => progress.at(doneBytes);
+    verifySnapshotChecksum({ fileSystem, path, isOptional: true, onProgress });
+    return file;
+  } catch (error) {
+    await file.close();
+    if (!(error instanceof RestoreError)) throw foreseen(error);
+    const message = `snapshot file integrity check failed. 1 errors found.\n${error.message} (${path})`;
+    throw new CommandError(ExitCode.Error, message, error);
+  } finally {
+    progress.end();
+  }
+}
