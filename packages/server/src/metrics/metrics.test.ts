@@ -211,6 +211,7 @@ test("readProcessFacts() reads Linux's files, with blanks in the process name", 
   const files: { readonly [path: string]: string } = {
     "/proc/self/stat":
       "7 (a b) c) S 1 7 7 0 -1 4194560 100 0 0 0 150 50 0 0 20 0 11 0 2000 4096000 1000 18446744073709551615 1",
+    "/proc/self/status": "VmHWM:\t   70000 kB\nVmRSS:\t   64000 kB\n",
     "/proc/stat": "cpu  1 2\nbtime 1700000000\n",
     "/proc/self/limits":
       "Limit                     Soft Limit           Hard Limit           Units\n" +
@@ -231,7 +232,7 @@ test("readProcessFacts() reads Linux's files, with blanks in the process name", 
     cpuSeconds: 2,
     startTimeSeconds: 1_700_000_020,
     virtualBytes: 4_096_000,
-    residentBytes: 4_096_000,
+    residentBytes: 65_536_000,
     openFiles: 11,
     maxFiles: 1024,
     maxVirtualBytes: 2 ** 64,

@@ -13,7 +13,6 @@ import { Gauge } from "@kvorum/telemetry";
 const TICKS_PER_SECOND = 100;
 /** What Go prints for a limit that is none: 2^64. */
 const UNLIMITED = 2 ** 64;
-const PAGE_BYTES = 4096;
 
 /** The parts of the system that are read; tests give their own. */
 export interface ProcessFiles {
@@ -59,13 +58,15 @@ export function readProcessFacts(files: ProcessFiles): ProcessFacts {
   const bootSeconds = Number(
     /^btime (\d+)/m.exec(attempt(() => files.read("/proc/stat"), ""))?.[1] ?? Number.NaN,
   );
+  // `stat` counts resident memory in pages, whose size varies between hosts.
+  const status = attempt(() => files.read("/proc/self/status"), "");
   const limits = attempt(() => files.read(LIMITS_PATH), "");
   const network = attempt(() => readNetwork(files.read("/proc/self/net/dev")), [NaN, NaN] as const);
   return {
     cpuSeconds: (numberAt(11) + numberAt(12)) / TICKS_PER_SECOND,
     startTimeSeconds: bootSeconds + numberAt(19) / TICKS_PER_SECOND,
     virtualBytes: numberAt(20),
-    residentBytes: numberAt(21) * PAGE_BYTES,
+    residentBytes: Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? Number.NaN) * 1024,
     // The directory's own descriptor, open while it is counted, is not one of ours.
     openFiles: attempt(() => files.count("/proc/self/fd") - 1, Number.NaN),
     maxFiles: limitOf(limits, OPEN_FILES),
