@@ -10,6 +10,7 @@ import {
   StartRefused,
 } from "@kvorum/server";
 import { type Logger, ServiceManager } from "@kvorum/telemetry";
+import { corruptionAdvice } from "./corruption-advice.ts";
 import { startWithDiscovery } from "./discovery/start.ts";
 import type { SurplusMember } from "./discovery/url-members.ts";
 import { isProxyDirectory } from "./http-proxy/proxy-directory.ts";
@@ -91,7 +92,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     if (error instanceof MemberRemoved) endRemoved(config, log);
     if (!isRefused) {
       const failure = describeStartupFailure(error);
-      log.fatal(failure.message, { error: failure.error });
+      log.fatal(failure.message, { error: failure.error, ...corruptionAdvice(error) });
     }
     log.flush();
     process.exit(isRefused ? error.exitCode : 1);
@@ -118,6 +119,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   }
   log.fatal("member stopped after a fatal error", {
     error: error instanceof Error ? error : String(error),
+    ...corruptionAdvice(error),
   });
   process.exit(1);
 }

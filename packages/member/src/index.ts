@@ -26,6 +26,7 @@ export {
   SERVER_VERSION,
 } from "./common/member-options.ts";
 export { type ExportedDatabase, isExportFile } from "./disk/database-export.ts";
+export { databaseSizeFields } from "./disk/defragmentation.ts";
 export { RequestIds } from "./log/request-ids.ts";
 export type { Maintenance } from "./maintenance.ts";
 export { Member, type MemberEvents, type MemberStatus } from "./member.ts";

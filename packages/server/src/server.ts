@@ -28,6 +28,7 @@ import { checkPromotion } from "./auth/promotion-credentials.ts";
 import { signedTokenOptions, TokenOptionsError } from "./auth/signed-token-options.ts";
 import { noTokens, SignedTokens, type TokenAuthority } from "./auth/signed-tokens.ts";
 import { randomTokenPrefix } from "./auth/token-prefix.ts";
+import { defragmentAtBootstrap } from "./bootstrap-defragmentation.ts";
 import { isTokenNeeded } from "./cluster/discovery.ts";
 import { bootstrapOf, hasWal } from "./cluster/first-start.ts";
 import { dataDirectoryRefusal } from "./config/data-directory-kind.ts";
@@ -318,9 +319,8 @@ async function serve(
         throw new StartRefused(difference);
       }
     }
-    const freeBytes = member.disk.backend.sizeBytes - member.disk.backend.sizeInUseBytes;
-    const threshold = config.bootstrapDefragThresholdMegabytes * 2 ** 20;
-    if (threshold > 0 && freeBytes >= threshold) await member.defragment();
+    const thresholdMegabytes = config.bootstrapDefragThresholdMegabytes;
+    await defragmentAtBootstrap(member, { thresholdMegabytes, logger });
     if (config.memoryMlock) lockStore(member, logger);
     const started = member.start();
     if (!member.hasLeader) ports.awaitingLeader?.();

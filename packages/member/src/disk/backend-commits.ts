@@ -31,15 +31,19 @@ export class BackendCommits {
   /** The batch may have grown. */
   touch(): void {
     if (this.#isStopped) return;
-    const { backend, settings, timers, guarded } = this.#options;
-    if (backend.pendingOperations >= settings.backendBatchLimit) {
-      this.commitNow();
-    } else if (this.#timer === null) {
-      this.#timer = timers.after(settings.backendBatchIntervalMs, () => {
-        this.#timer = null;
-        guarded(() => this.commitNow());
-      });
-    }
+    const { backend, settings } = this.#options;
+    if (backend.pendingOperations >= settings.backendBatchLimit) this.commitNow();
+    else this.commitLater();
+  }
+
+  /** Commits after the batch interval, even if the batch is empty. */
+  commitLater(): void {
+    if (this.#isStopped || this.#timer !== null) return;
+    const { settings, timers, guarded } = this.#options;
+    this.#timer = timers.after(settings.backendBatchIntervalMs, () => {
+      this.#timer = null;
+      guarded(() => this.commitNow());
+    });
   }
 
   commitNow(): void {

@@ -1,22 +1,24 @@
-/** Gives back what the store's file does not use, and tells how much that was. */
+/** Defragmentation of the store, with etcd's log lines and metrics. */
 
+import { formatSize } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { MemberWorld } from "../common/member-options.ts";
 import type { Disk } from "./disk.ts";
 
-/** Reads and writes go on meanwhile. Rejects with RequestError NoSpace; nothing is lost then. */
+/** Reads and writes continue. Rejects with RequestError NoSpace on failure; no data is lost then. */
 export async function defragment(
   { backend, directory }: Disk,
   { metrics, logger, clock }: Pick<MemberWorld, "metrics" | "logger" | "clock">,
 ): Promise<void> {
-  const before = { size: backend.sizeBytes, inUse: backend.sizeInUseBytes };
+  const path = directory.snapDirectory;
+  const { sizeBytes, sizeInUseBytes } = backend;
+  logger.info("defragmenting", { path, ...databaseSizeFields(backend) });
   const startMs = clock.monotonicMs();
   metrics.defragInflight.set(1);
   try {
     await backend.defragment();
   } catch (error) {
-    // The old file is still in use, and nothing is lost.
-    logger.error("failed to defragment", { error: String(error) });
+    logger.warn("failed to defragment", { error: String(error) });
     throw new RequestError("NoSpace");
   } finally {
     metrics.defragInflight.set(0);
@@ -24,11 +26,24 @@ export async function defragment(
   const tookMs = clock.monotonicMs() - startMs;
   metrics.backendDefragDuration.observe(tookMs / 1000);
   logger.info("finished defragmenting directory", {
-    path: directory.snapDirectory,
-    "current-db-size-bytes-diff": backend.sizeBytes - before.size,
-    "current-db-size-bytes": backend.sizeBytes,
-    "current-db-size-in-use-bytes-diff": backend.sizeInUseBytes - before.inUse,
-    "current-db-size-in-use-bytes": backend.sizeInUseBytes,
+    path,
+    "current-db-size-bytes-diff": backend.sizeBytes - sizeBytes,
+    "current-db-size-in-use-bytes-diff": backend.sizeInUseBytes - sizeInUseBytes,
+    ...databaseSizeFields(backend),
     took: `${tookMs.toFixed(3)}ms`,
   });
+}
+
+/** The fields that etcd's log lines about defragmentation share. */
+export function databaseSizeFields(
+  backend: Pick<Disk["backend"], "sizeBytes" | "sizeInUseBytes">,
+): {
+  readonly [field: string]: string | number;
+} {
+  return {
+    "current-db-size-bytes": backend.sizeBytes,
+    "current-db-size": formatSize(backend.sizeBytes),
+    "current-db-size-in-use-bytes": backend.sizeInUseBytes,
+    "current-db-size-in-use": formatSize(backend.sizeInUseBytes),
+  };
 }

@@ -46,6 +46,12 @@ export class StoreReplacement {
     const { disk, failed, logger } = this.#options;
     const { built, isCopy, tree } = arrived;
     const { index, term, confState } = snapshot.metadata!;
+    const fields = {
+      "current-applied-index": disk.store.appliedIndex,
+      "incoming-leader-snapshot-index": index,
+      "incoming-leader-snapshot-term": term,
+    };
+    logger.info("applying snapshot", fields);
     // Also while the member stops, which waits for this: the store and its backend stay one.
     disk.backend.replace(built, (error) => {
       if (error !== null) {
@@ -62,7 +68,7 @@ export class StoreReplacement {
           keyspace: isCopy ? null : (tree?.keyspace ?? null),
         });
         built.discard();
-        logger.info("applied snapshot", { "snapshot-index": index, "snapshot-term": term });
+        logger.info("applied snapshot", { ...fields, "current-applied-index": index });
         disk.backend.flush((flushError) => {
           if (flushError === null && !this.#hasStopped) {
             disk.snapshotFiles.removeDatabasesBelow(index + 1);

@@ -6,7 +6,7 @@
  */
 
 import { join } from "node:path";
-import type { Clock } from "@kvorum/base";
+import { type Clock, formatSize } from "@kvorum/base";
 import { SnapshotRefused, type SnapshotSink } from "@kvorum/peer";
 import type { raftpb } from "@kvorum/proto";
 import {
@@ -126,6 +126,11 @@ export class IncomingSnapshots {
             await this.#keep(file, path, { arriving, checksums });
             const tookMs = this.#options.clock.monotonicMs() - startMs;
             this.#options.metrics.snapDbSaveDuration.observe(tookMs / 1000);
+            this.#options.logger.info("saved database snapshot to disk", {
+              path: arriving.path,
+              bytes: offset,
+              size: formatSize(offset),
+            });
             await this.#build(arriving, message, signal);
           });
         } catch (error) {

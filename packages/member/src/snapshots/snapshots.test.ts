@@ -15,6 +15,7 @@ function bench(durableAppliedIndex: number): Bench {
   const recorded: number[] = [];
   const saved: (() => void)[] = [];
   const disk = {
+    memberId: 1n,
     snapshot: { index: 0, term: 0 },
     backend: { durableAppliedIndex },
     snapshotFiles: {
@@ -33,7 +34,7 @@ function bench(durableAppliedIndex: number): Bench {
     disk: disk as unknown as Disk,
     clock: { monotonicMs: () => 0, wallMs: () => 0 },
     settings: { snapshotCount: 10, snapshotCatchUpEntries: 0, maxWalFiles: 0, maxSnapshotFiles: 0 },
-    logger: { debug: () => {} } as never,
+    logger: { info: () => {} } as never,
     confStateAt: () => raftpb.createConfState(),
     isAlone: () => false,
     holdsLog: () => false,

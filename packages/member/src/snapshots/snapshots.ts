@@ -15,7 +15,7 @@
 import type { Clock } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import { purgeSegments } from "@kvorum/storage";
-import { encodeSnapshotTree } from "@kvorum/store";
+import { encodeSnapshotTree, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { Disk } from "../disk/disk.ts";
 
@@ -100,7 +100,13 @@ export class Snapshots {
     this.#options.disk.wal.release(index);
   }
 
-  /** Looks whether a snapshot is due. Cheap; called after each batch of the backend. */
+  /** Enough entries were applied, but `check` has not been able to start the snapshot yet. */
+  get isPostponed(): boolean {
+    const { disk, settings } = this.#options;
+    return disk.store.appliedIndex - this.#lastIndex >= Math.max(1, settings.snapshotCount);
+  }
+
+  /** Starts a snapshot if one is due. Cheap; called after each batch of the backend. */
   check(): void {
     const { disk, clock, settings, confStateAt, guarded, failed } = this.#options;
     const index = disk.backend.durableAppliedIndex;
@@ -110,6 +116,13 @@ export class Snapshots {
     if (nowMs - this.#lastMs < MIN_INTERVAL_MS) return;
     const confState = confStateAt(index);
     if (confState === null) return;
+    this.#options.logger.info("triggering snapshot", {
+      "local-member-id": memberIdText(disk.memberId),
+      "local-member-applied-index": index,
+      "local-member-snapshot-index": this.#lastIndex,
+      "local-member-snapshot-count": settings.snapshotCount,
+      "snapshot-forced": false,
+    });
     const term = this.#termAt(index);
     this.#lastIndex = index;
     this.#lastMs = nowMs;
@@ -143,7 +156,7 @@ export class Snapshots {
     recorded();
     const inMemory = Math.max(index, disk.log.firstIndex() - 1);
     disk.log.createSnapshot(inMemory, { confState, data: null });
-    logger.debug("saved snapshot to disk", { "snapshot-index": index });
+    logger.info("saved snapshot to disk", { "snapshot-index": index });
   }
 
   /** The log was synced. Segments before a snapshot are free to go once its record is durable. */

@@ -78,6 +78,8 @@ export class Upkeep {
       committed: () => {
         this.#observeCommits();
         this.snapshots.check();
+        // Check again when this commit is durable, even if no more writes arrive.
+        if (this.snapshots.isPostponed) this.commits.commitLater();
         checkpoints.check();
       },
     });

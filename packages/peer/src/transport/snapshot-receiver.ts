@@ -208,7 +208,7 @@ export class SnapshotReceiver {
   }
 
   #failed(reason: string): void {
-    this.#context.logger.error("failed to receive database snapshot", {
+    this.#context.logger.warn("failed to save incoming database snapshot", {
       ...this.#fields(),
       error: reason,
     });

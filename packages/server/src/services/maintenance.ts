@@ -1,6 +1,7 @@
 /** The Maintenance service of one member. docs/spec/api.md 7. */
 
 import { createHash } from "node:crypto";
+import { formatSize } from "@kvorum/base";
 import { type GrpcRoutes, type StreamCall, systemTimers, type UnaryCall } from "@kvorum/http2";
 import { isExportFile } from "@kvorum/member";
 import { etcdserverpb, GrpcStatus, RequestError } from "@kvorum/proto";
@@ -181,9 +182,13 @@ export function registerMaintenance(
     etcdserverpb.decodeDefragmentRequest,
     (_request, call) => {
       member.callers.admin(call);
+      member.logger.info("starting defragment");
       const work = (): Promise<void> => member.defragment();
       (health === null ? work() : health.interruptedBy(work))
-        .then(() => call.respond(new Uint8Array(0)))
+        .then(() => {
+          member.logger.info("finished defragment");
+          call.respond(new Uint8Array(0));
+        })
         .catch((error: unknown) => failCall(member, call, error));
     },
   );
@@ -206,6 +211,13 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
   try {
     const digest = createHash("sha256");
     const version = member.versions.storage;
+    const startMs = performance.now();
+    const fields = {
+      "total-bytes": database.sizeBytes,
+      size: formatSize(database.sizeBytes),
+      "storage-version": version,
+    };
+    member.logger.info("sending database snapshot to client", fields);
     for (let offset = 0; offset < database.sizeBytes && call.isOpen; ) {
       const length = Math.min(SNAPSHOT_BLOB_BYTES, database.sizeBytes - offset);
       const blob = database.read(offset, length);
@@ -228,6 +240,8 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
     }
     call.send(etcdserverpb.encodeSnapshotResponse({ blob, version, omitsV2Data }));
     call.end();
+    const took = `${(performance.now() - startMs).toFixed(3)}ms`;
+    member.logger.info("successfully sent database snapshot to client", { ...fields, took });
   } finally {
     database.close();
   }

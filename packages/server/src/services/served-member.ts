@@ -22,7 +22,7 @@ export interface ServedMember {
   readonly timing: RequestTiming;
   /** For ranges that `store.smallRange` refuses. */
   readonly reads: Pick<LargeReads, "answer" | "answerTxn">;
-  readonly logger: Pick<Logger, "error" | "warn">;
+  readonly logger: Pick<Logger, "error" | "warn" | "info">;
   /** Who calls, and what they may do here. */
   readonly callers: Callers;
   /** Must admit every request that adds long-lived state to the heap. */

@@ -66,6 +66,7 @@ export class ServedMemberAlone implements ServedMember {
     answerTxn: (request, caller) => answerAtOnce(this.store.txnReadOnly(request), caller),
   };
   readonly logger: ServedMember["logger"] = {
+    info: () => {},
     warn: () => {},
     error: (message, fields) => {
       this.loggedErrors.push(`${message}: ${String(fields?.["error"])}`);
