@@ -1,11 +1,12 @@
 /**
- * Longer crash tests of clusters from the command line, and with `--pauses` members that stand
- * still for up to a minute instead of being killed:
- *   node packages/testkit/dist/cluster/main.js [--members kvorum,kvorum,go] [--seed N]
- *     [--cycles N | --pauses N [--longest-seconds N]] [--limit-seconds N]
+ * Soaks of real clusters. By default members are killed under load. With `--pauses` they are suspended
+ * for up to a minute instead. `--storage-minutes` runs the storage soak (storage-soak.ts).
  *
- * `--members` names the program of each member: kvorum, or go for the etcd on PATH. The run ends
- * with an error when it takes longer than the limit.
+ *   node packages/testkit/dist/cluster/main.js [--members kvorum,kvorum,go] [--seed N]
+ *     [--cycles N | --pauses N [--longest-seconds N] | --storage-minutes N] [--limit-seconds N]
+ *
+ * `--members` names the program of each member: kvorum, or go for the etcd on PATH. The run fails if
+ * it takes longer than the limit.
  */
 
 import { parseArgs } from "node:util";
@@ -13,6 +14,7 @@ import { messageOf } from "./cluster.ts";
 import { clusterPrograms, type ProgramKind } from "./cluster-programs.ts";
 import { recoveryText, runCrashes } from "./crash-run.ts";
 import { runPauses } from "./pause-run.ts";
+import { runStorageSoak } from "./storage-soak.ts";
 
 /** The promise for default time-outs: docs/spec/reliability.md 7. */
 const RECOVERY_P99_LIMIT_MS = 2500;
@@ -24,6 +26,7 @@ async function main(): Promise<void> {
       cycles: { type: "string", default: "300" },
       pauses: { type: "string" },
       "longest-seconds": { type: "string", default: "60" },
+      "storage-minutes": { type: "string" },
       seed: { type: "string", default: "1" },
       "limit-seconds": { type: "string", default: "3600" },
     },
@@ -36,6 +39,13 @@ async function main(): Promise<void> {
   }, limitMs);
   const log = (line: string): void => void process.stdout.write(`${line}\n`);
   const seed = Number(values.seed);
+  if (values["storage-minutes"] !== undefined) {
+    const durationMs = 60_000 * Number(values["storage-minutes"]);
+    if (!(durationMs > 0)) throw new Error("--storage-minutes must be a positive number");
+    log(JSON.stringify(await runStorageSoak({ programs, seed, durationMs, log })));
+    clearTimeout(timer);
+    return;
+  }
   if (values.pauses !== undefined) {
     const longestMs = 1000 * Number(values["longest-seconds"]);
     const paused = await runPauses({
@@ -69,6 +79,6 @@ function kindOf(text: string): ProgramKind {
 try {
   await main();
 } catch (error) {
-  process.stderr.write(`${messageOf(error)}\n`);
-  process.exitCode = 1;
+  // Exit explicitly: the timer for --limit-seconds is still pending.
+  process.stderr.write(`${messageOf(error)}\n`, () => process.exit(1));
 }

@@ -1,0 +1,48 @@
+/** Measures a member's disk and memory use, and decides whether they stay level during a soak. */
+
+import { readdirSync, readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
+import type { ClusterMember } from "./cluster-member.ts";
+
+export interface Usage {
+  /** The store, and the copies that are made of it for snapshots. */
+  readonly diskMib: number;
+  /** Resident memory without mapped files, which would count the store again. */
+  readonly memoryMib: number;
+}
+
+/** With fewer samples, warm-up cannot be distinguished from growth. */
+export const MIN_SAMPLES = 12;
+const GROWTH_FACTOR = 1.15;
+/** One more snapshot in flight, or a garbage collection that is late. */
+const SLACK_MIB: Usage = { diskMib: 16, memoryMib: 24 };
+
+export function measureUsage(member: ClusterMember): Usage {
+  const directory = join(member.dataDirectory, "member", "snap");
+  let diskBytes = 0;
+  for (const name of readdirSync(directory)) {
+    diskBytes += statSync(join(directory, name), { throwIfNoEntry: false })?.size ?? 0;
+  }
+  const status = readFileSync(`/proc/${member.pid}/status`, "utf8");
+  const memoryKib = Number(/^RssAnon:\s+(\d+) kB$/m.exec(status)![1]);
+  return { diskMib: diskBytes / 2 ** 20, memoryMib: memoryKib / 1024 };
+}
+
+/**
+ * Compares the median of the last third of the samples with that of the middle third. The first
+ * third is warm-up. Returns one line for each quantity that has grown.
+ */
+export function findGrowth(samples: readonly Usage[]): string[] {
+  const third = Math.floor(samples.length / 3);
+  return (["diskMib", "memoryMib"] as const).flatMap((quantity) => {
+    const values = samples.map((sample) => sample[quantity]);
+    const before = median(values.slice(-2 * third, -third));
+    const after = median(values.slice(-third));
+    if (after <= before * GROWTH_FACTOR + SLACK_MIB[quantity]) return [];
+    return [`${quantity} grew from ${before.toFixed(0)} to ${after.toFixed(0)}`];
+  });
+}
+
+function median(values: readonly number[]): number {
+  return values.toSorted((a, b) => a - b)[values.length >> 1]!;
+}
