@@ -13,13 +13,13 @@ const EIO = 5;
 const ENOMEM = 12;
 const EACCES = 13;
 const ENOSPC = 28;
-/** A disk with less free than this cut the engine's write short: it writes more at a time. */
+/** With less free space than this, a short write by LMDB is attributed to a full disk. */
 const FULL_DISK_BYTES = 64 * 1024;
 
 export function engineFailure(action: string, path: string, error: unknown): StorageError {
   if (error instanceof StorageError) return error;
   const code = isEngineError(error) ? error.code : 0;
-  // To the engine, a write that a full disk cut short is an input/output error.
+  // LMDB reports a short write to a full disk as EIO.
   if (code === ENOSPC || (code === EIO && isDiskFull(path))) {
     const cause = new Error("no space left on device", { cause: error });
     return new StorageError("engine-failed", { action, path, cause, systemCode: "ENOSPC" });
@@ -81,8 +81,8 @@ function isDiskFull(path: string): boolean {
 }
 
 /**
- * Brings a store to the disk whose pages may live in the cache only: after a failed sync the system
- * takes them for written. So each byte is written again, in its place, which needs no room.
+ * Rewrites the file in place and syncs it, which needs no free space. After a failed sync, the kernel
+ * marks pages as clean although they may exist only in its cache.
  */
 export function writeAgain(fileSystem: FileSystem, path: string): void {
   if (fileSystem.status(path) === null) return;

@@ -26,13 +26,16 @@ export function isVacantLogDirectory(fileSystem: FileSystem, directory: string):
  * @throws StorageError `unusable` if it holds other files: the log deletes any `*.tmp` next to it.
  */
 export function prepareLogDirectory(fileSystem: FileSystem, directory: string): void {
-  const existed = fileSystem.status(directory) !== null;
+  const status = fileSystem.status(directory);
+  const existed = status !== null;
   if (!existed) fileSystem.makeDirectory(directory);
   else if (!isVacantLogDirectory(fileSystem, directory)) {
     throw new StorageError("unusable", {
       action: "create a log in",
       path: directory,
-      cause: new Error("the directory holds other files"),
+      cause: new Error(
+        status.kind === "directory" ? "the directory holds other files" : "not a directory",
+      ),
     });
   }
   try {
