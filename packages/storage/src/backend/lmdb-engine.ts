@@ -91,7 +91,7 @@ export class LmdbEngine {
       overlappingSync: false,
       noSync: options.isSynced === false,
       readOnly: options.readOnly ?? false,
-      // Batches are made here; nothing is to be joined to them behind our back.
+      // Batches are explicit; the package must not add other writes to them.
       eventTurnBatching: false,
     });
     const buckets = {} as { [bucket in BucketName]: Bytes };
@@ -147,8 +147,8 @@ export class LmdbEngine {
 
   /** Writes the batch as one transaction; settles when it is durable. One at a time for a file. */
   write(batch: Batch): Promise<unknown> {
-    // Another process that was killed while it read the store would keep every page from now on from
-    // being used again. The package looks for such readers every ten minutes only.
+    // A reader process that was killed would prevent any page from being reused. The package itself
+    // checks for stale readers only every ten minutes.
     this.#root.readerCheck();
     return this.#lacksFreeList
       ? this.#beginFreeList().then(() => this.#write(batch))
@@ -156,9 +156,9 @@ export class LmdbEngine {
   }
 
   /**
-   * A compact copy lists no free pages. Where its first transaction frees so many that their list
-   * needs pages of its own, the package (3.5.9 too) looks for these in the list that it is just
-   * beginning, reads beyond a page, and the process dies. So one goes before that frees two or three.
+   * A compacted file has an empty free list. If its first transaction frees so many pages that the list
+   * needs overflow pages, the package searches the list that it is still creating, reads past a page
+   * and crashes. So first commit a transaction that frees only two or three pages.
    */
   async #beginFreeList(): Promise<void> {
     const { meta } = this.#buckets;
@@ -201,9 +201,9 @@ export class LmdbEngine {
   }
 
   /**
-   * Whether the revisions of a batch, which ascend, lie behind all that the store has. Long ones are then
-   * appended, which fills each page before the next; otherwise a third of it stays empty with records of a
-   * kilobyte. It has to be certain: the engine leaves out a key that is appended and is not the last.
+   * Whether the batch's revisions, which ascend, all sort after the stored ones. Long records are then
+   * appended, which fills each page; plain puts leave a third of it empty with records of a kilobyte.
+   * The result must be exact, because LMDB drops an appended key that is not the last.
    */
   #isBehindAll(records: RevisionRecords): boolean {
     const start = records.key(0);
@@ -305,10 +305,7 @@ function pagesOf(stats: EngineStats): number {
   return stats.treeBranchPageCount + stats.treeLeafPageCount + stats.overflowPages;
 }
 
-/**
- * Why a commit failed: the package tells it in a promise of its own, which nobody else handles. That
- * may never settle.
- */
+/** The cause of a failed commit. The package reports it in a separate promise, which may never settle. */
 async function commitReason(error: unknown): Promise<unknown> {
   const told = (error as { commitError?: Promise<unknown> }).commitError;
   const reason = await told?.catch((rejection: unknown) => rejection);
@@ -318,8 +315,8 @@ async function commitReason(error: unknown): Promise<unknown> {
 /** The package's types have this for its synchronous puts alone. */
 const APPEND = { append: true } as unknown as number;
 
-/** An appended record has a promise of its own, which a failed commit rejects with the batch's. */
+/** An append returns a separate promise. A failed commit also rejects the batch's, which is handled. */
 function toldByBatch(): void {}
 
-/** Inside a batch these promises are one shared, already settled one; the batch's own tells all. */
+/** Inside a batch, writes return a shared, settled promise. The batch's promise reports the outcome. */
 function ignore(_promise: Promise<boolean>): void {}

@@ -25,10 +25,10 @@ export interface BackendEngine {
   /** Opens the store in the directory member/snap, or makes an empty one. */
   open(options: { directory: string; onFailure: (error: unknown) => void }): Backend;
   /**
-   * Builds a store from the bbolt file at `path`, beside the one in `directory`, which may be open
-   * meanwhile; `install` needs it closed. `amend` may change the store before it is
-   * done. Rejects with CorruptionError where the file is not sound, and with the signal's reason
-   * soon after it was aborted.
+   * Builds a store from the bbolt file at `path`, next to the store in `directory`. That store may be
+   * open while building, but must be closed for `install`. `amend` may change the new store before
+   * it is finished. Rejects with a CorruptionError if the file is corrupt, and with the signal's
+   * reason soon after an abort.
    */
   build(options: {
     path: string;

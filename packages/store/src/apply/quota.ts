@@ -1,7 +1,7 @@
 /**
  * The backend quota: what requests cost, and whether they still fit (docs/spec/api.md 11.4).
- * The size of the database is local, so nothing here may influence what an entry does to the
- * state; it only decides what the caller hears, and whether the member raises NOSPACE.
+ * The size of the database is local, so it must not influence what an entry does to the state. It
+ * only determines the caller's response, and whether the member raises NOSPACE.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
