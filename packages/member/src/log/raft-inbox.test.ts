@@ -194,7 +194,7 @@ test("what raft refuses fails at once, and forwarded proposals wait in bounded n
   node.isRemovedLeader = true;
   add(2);
   queue.propose();
-  assert.deepEqual(outcomes, ["1: raft proposal dropped", "2: etcdserver: no leader"]);
+  assert.deepEqual(outcomes, ["1: etcdserver: too many requests", "2: etcdserver: no leader"]);
   node.leadTransferee = 2n;
   let held = 0;
   while (queue.hold(forwarded)) held++;
