@@ -45,7 +45,6 @@ import { createPeerReceiver } from "./peers/peer-receiver.ts";
 import { StoreBacklog } from "./peers/store-backlog.ts";
 import { createRaftNode } from "./raft-node.ts";
 import { LargeReads } from "./reads/large-reads.ts";
-import { SlicedReaders } from "./reads/sliced-readers.ts";
 import { IncomingSnapshots } from "./snapshots/incoming-snapshots.ts";
 import { OutgoingSnapshots } from "./snapshots/outgoing-snapshots.ts";
 import { IndexCheckpoints } from "./upkeep/index-checkpoints.ts";
@@ -283,7 +282,9 @@ function createRequests(
     store,
     backend,
     jobs,
-    readers: world.readers ?? new SlicedReaders(world),
+    logger,
+    timers: world.timers,
+    readers: world.readers ?? null,
   });
   const membership = new MembershipChanges({
     localId,

@@ -136,6 +136,7 @@ export class Reactions implements EffectLoopEvents {
 
   replacingStore(): void {
     this.#metrics.snapshotApplyInProgress.set(1);
+    this.#parts.largeReads.replacingStore();
     this.#parts.jobs.abortAll(new RequestError("Stopped"));
   }
 
@@ -144,6 +145,7 @@ export class Reactions implements EffectLoopEvents {
     this.#metrics.snapshotApplyInProgress.set(0);
     // Those that began while the replacement waited for its turn.
     jobs.abortAll(new RequestError("Stopped"));
+    this.#parts.largeReads.storeReplaced();
     upkeep.storeReplaced(snapshot);
     links.replaced();
     duties.publication.storeReplaced();

@@ -1,7 +1,13 @@
-/** Does sliced work in one go, for callers that have nothing else to do meanwhile. */
+/** Runs time-sliced work to completion without yielding. */
 export function finishSteps<Result>(steps: Generator<void, Result>): Result {
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
   }
+}
+
+/** Returns the result of work that finishes in its first slice; otherwise abandons it and returns null. */
+export function tryFirstStep<Result>(steps: Generator<void, Result>): Result | null {
+  const step = steps.next();
+  return step.done === true ? step.value : null;
 }

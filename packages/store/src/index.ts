@@ -48,8 +48,16 @@ export {
 } from "./keyspace-v2/keyspace-request.ts";
 export type { KeyspaceWatch } from "./keyspace-v2/keyspace-watchers.ts";
 export { type ByteText, cleanPath } from "./keyspace-v2/tree-node.ts";
-export { checkRange } from "./kv/range.ts";
+export type { PinnedRange } from "./kv/pinned-range.ts";
+export type { PinnedRead, ReadRequest, RecordPosition } from "./kv/pinned-read.ts";
+export { checkRange, checkRangeStream, isSortedRange } from "./kv/range-plan.ts";
 export type { RangeChunk, RangeStream } from "./kv/range-stream.ts";
+export {
+  copyRecords,
+  measureRecords,
+  type RecordBatch,
+  type RecordCopies,
+} from "./kv/record-batch.ts";
 export {
   checkDeleteRange,
   checkPut,
@@ -115,12 +123,8 @@ export {
 } from "./membership/snapshot-tree.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
 export type { MvccCounters } from "./mvcc/mvcc-store.ts";
-export { PIECE_BYTES, type ReadSizes } from "./read-limits.ts";
-export { LargeRange, type LargeRangeSink } from "./reads/large-range.ts";
-export type { RecordForm, RecordList, RecordSource } from "./reads/record-list.ts";
-export { RecordPieces } from "./reads/record-pieces.ts";
+export type { ReadSizes } from "./read-limits.ts";
 export type { HistoryEvent, HistoryReader, RevisionEvents, RevisionSink } from "./seams.ts";
-export type { AnswerSegment, TxnOutline } from "./steps/txn-outline.ts";
 export { type InstalledSnapshot, Store, type StoreOptions } from "./store.ts";
 export { type EventParts, encodeEventField, fragmentEvents } from "./watch/event-encoding.ts";
 export {

@@ -1,16 +1,18 @@
-/** A stable sort that can be left alone between its slices: a merge sort from the bottom up. */
+/** A stable, time-sliced, bottom-up merge sort. */
 
 import { SORT_SLICE_STEPS } from "./read-limits.ts";
 
 /**
- * Sorts `items` by `compare` and returns them, in `items` itself or in another array.
+ * Sorts `items` by `compare` and returns the result, either in `items` or in another array.
  *
- * @param sliceSteps - comparisons of one slice; fewer where one takes longer than that of numbers
+ * @param sliceSteps - comparisons per slice; use fewer if they cost more than comparing numbers
+ * @param shouldYield - ends a slice early, for comparisons whose cost varies
  */
 export function* slicedSort(
   items: Uint32Array,
   compare: (a: number, b: number) => number,
   sliceSteps: number = SORT_SLICE_STEPS,
+  shouldYield?: () => boolean,
 ): Generator<void, Uint32Array> {
   const { length } = items;
   let from: Uint32Array = items;
@@ -26,7 +28,7 @@ export function* slicedSort(
         const takesLeft =
           left < middle && (right === end || compare(from[left]!, from[right]!) <= 0);
         to[i] = takesLeft ? from[left++]! : from[right++]!;
-        if (++steps % sliceSteps === 0) yield;
+        if (++steps % sliceSteps === 0 || shouldYield?.() === true) yield;
       }
     }
     [from, to] = [to, from];

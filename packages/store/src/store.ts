@@ -18,13 +18,15 @@ import { Auth } from "./auth/auth.ts";
 import { DEFAULT_TOKEN_TTL_MS } from "./auth/limits.ts";
 import type { PasswordHasher } from "./auth/password-port.ts";
 import type { Backend } from "./backend-port.ts";
-import { finishSteps } from "./finish-steps.ts";
+import { finishSteps, tryFirstStep } from "./finish-steps.ts";
 import { Keyspace } from "./keyspace-v2/keyspace.ts";
 import { type KeyspaceImage, writeKeyspaceImage } from "./keyspace-v2/keyspace-image.ts";
 import { KeyspaceRecords } from "./keyspace-v2/keyspace-records.ts";
-import { RangeReader } from "./kv/range.ts";
-import { RangeStream, type RangeStreamParts } from "./kv/range-stream.ts";
-import { TxnRunner } from "./kv/txn.ts";
+import { estimateSelection, PinnedRead, type ReadRequest } from "./kv/pinned-read.ts";
+import { rangeBody } from "./kv/range.ts";
+import { RangeStream } from "./kv/range-stream.ts";
+import { SliceBudget } from "./kv/slice-budget.ts";
+import { txnBody } from "./kv/txn.ts";
 import { Lessor } from "./lease/lessor.ts";
 import { Members } from "./membership/members.ts";
 import type { MembershipState } from "./membership/snapshot-tree.ts";
@@ -37,16 +39,7 @@ import { MvccCounters, MvccStore } from "./mvcc/mvcc-store.ts";
 import { restoreMvcc } from "./mvcc/restore.ts";
 import { decodeUint64 } from "./mvcc/revision-key.ts";
 import type { ReadSizes } from "./read-limits.ts";
-import { LargeRange } from "./reads/large-range.ts";
 import type { HistoryReader } from "./seams.ts";
-import { outlineTxn, type TxnOutline } from "./steps/txn-outline.ts";
-import {
-  beginTxn,
-  hasLargePart,
-  isLargeTxn,
-  runTxnInSteps,
-  type TxnStepsParts,
-} from "./steps/txn-steps.ts";
 import { WatchHub } from "./watch/watch-hub.ts";
 
 export interface StoreOptions {
@@ -85,9 +78,6 @@ export interface InstalledSnapshot {
   readonly keyspace: KeyspaceImage | null;
 }
 
-/** Of a transaction whose records may be long, before it counts as large: a megabyte at most. */
-const SMALL_TXN_STEPS = 4;
-
 const CONSISTENT_INDEX = utf8ToBytes("consistent_index");
 const TERM = utf8ToBytes("term");
 const CONF_STATE = utf8ToBytes("confState");
@@ -104,13 +94,10 @@ export class Store {
   readonly #options: StoreOptions;
   #backend: Backend;
   #mvcc: MvccStore;
-  #ranges: RangeReader;
-  #txns: TxnRunner;
   #compactor: Compactor;
   #quota: Quota;
   #applier: Applier;
   #confState: StoredConfState | null = null;
-  readonly #current: RangeStreamParts;
   #checkpointRevision = 0;
   #checkpointError: Error | null = null;
   /** Number of the last checkpoint begun. */
@@ -145,21 +132,9 @@ export class Store {
     this.keyspace = new Keyspace(keyspaceRecords(backend), options.onV2Loading);
     const parts = this.#restore(backend);
     this.#mvcc = parts.mvcc;
-    this.#ranges = parts.ranges;
-    this.#txns = parts.txns;
     this.#compactor = parts.compactor;
     this.#quota = parts.quota;
     this.#applier = parts.applier;
-    const mvcc = (): MvccStore => this.#mvcc;
-    const ranges = (): RangeReader => this.#ranges;
-    this.#current = {
-      get mvcc() {
-        return mvcc();
-      },
-      get ranges() {
-        return ranges();
-      },
-    };
     this.watchHub = new WatchHub({
       history: this.#mvcc,
       stepEvents: Math.max(1, this.#mvcc.readSizes.sliceKeys >> 1),
@@ -186,8 +161,6 @@ export class Store {
     this.keyspace.reload(keyspaceRecords(backend));
     const parts = this.#restore(backend, at);
     this.#mvcc = parts.mvcc;
-    this.#ranges = parts.ranges;
-    this.#txns = parts.txns;
     this.#compactor = parts.compactor;
     this.#quota = parts.quota;
     this.#applier = parts.applier;
@@ -285,139 +258,61 @@ export class Store {
 
   // Reads ------------------------------------------------------------------------------------
 
-  /** `checkRange`, and the auth's, must have passed. @throws RequestError FutureRev, Compacted. */
+  /** `checkRange` and the permission check must have passed. @throws RequestError FutureRev, Compacted. */
   range(request: etcdserverpb.RangeRequest): Answer {
-    return { revision: this.#mvcc.revision, body: this.#ranges.read(request) };
+    return { revision: this.#mvcc.revision, body: rangeBody(this.#mvcc, request, finishSteps) };
   }
 
-  /**
-   * The same for a range that is read within a few milliseconds; null for a larger one, for which
-   * there is `largeRange`.
-   */
+  /** Like `range`, but returns null if it would take more than a few milliseconds; see `pinRead`. */
   smallRange(request: etcdserverpb.RangeRequest): Answer | null {
-    const body = this.#ranges.readSmall(request);
+    const body = rangeBody(this.#mvcc, request, tryFirstStep);
     return body === null ? null : { revision: this.#mvcc.revision, body };
   }
 
-  /** A range in slices, for a reader of records. Keeps the request. @throws like `range`. */
-  largeRange(request: etcdserverpb.RangeRequest): LargeRange {
-    return new LargeRange(this.#current, request);
-  }
-
-  get readSizes(): ReadSizes {
-    return this.#mvcc.readSizes;
-  }
-
   /**
-   * Keeps what can be read now from being deleted until the returned function is called; to be
-   * called soon, since later compactions wait.
-   */
-  holdRevisions(): () => void {
-    return this.#mvcc.holdRevisions();
-  }
-
-  /**
-   * A transaction of ranges alone (`isReadOnlyTxn`), for which `checkTxn` must have passed.
+   * Runs a transaction for which `isReadOnlyTxn` holds. `checkTxn` must have passed.
    * @throws RequestError FutureRev, Compacted.
    */
   txnReadOnly(request: etcdserverpb.TxnRequest): Answer {
-    const { counters } = this;
-    const operationsBefore = counters.operationsTotal;
-    // While an entry is half applied, the newest revisions in the index are not those to compare.
-    const body = this.#mvcc.isPaused
-      ? finishSteps(runTxnInSteps(this.#txnParts, request, this.#mvcc.revision))
-      : this.#txns.run(request);
-    if (counters.operationsTotal > operationsBefore + 1) counters.txnsTotal++;
-    return { revision: this.#mvcc.revision, body };
+    return { revision: this.#mvcc.revision, body: finishSteps(this.#readTxn(request)) };
   }
 
-  /**
-   * The same for a transaction that is read within a few milliseconds; null for a larger one, for which
-   * there is `largeTxnReadOnly`. How long its records are shows while they are read.
-   */
+  /** Like `txnReadOnly`, but returns null if it would take more than a few milliseconds. */
   smallTxnReadOnly(request: etcdserverpb.TxnRequest): Answer | null {
-    if (hasLargePart(this.#mvcc, request)) return null;
-    const { counters } = this;
-    const { rangesTotal, operationsTotal } = counters;
-    if (!this.#mvcc.isPaused) {
-      const body = beginTxn(this.#txnParts, request);
-      if (body instanceof Uint8Array) {
-        if (counters.operationsTotal > operationsTotal + 1) counters.txnsTotal++;
-        return { revision: this.#mvcc.revision, body };
-      }
-      counters.rangesTotal = rangesTotal;
-      return null;
-    }
-    if (!isLargeTxn(this.#mvcc, request)) return this.txnReadOnly(request);
-    const steps = this.largeTxnReadOnly(request);
-    for (let i = 0; i < SMALL_TXN_STEPS; i++) {
-      const step = steps.next();
-      if (step.done === true) return step.value;
-    }
-    steps.return(undefined as never);
-    counters.rangesTotal = rangesTotal;
+    const { rangesTotal } = this.counters;
+    const body = tryFirstStep(this.#readTxn(request));
+    if (body !== null) return { revision: this.#mvcc.revision, body };
+    // The operations are counted when the caller runs them again.
+    this.counters.rangesTotal = rangesTotal;
     return null;
   }
 
-  /** Would it take longer than a few milliseconds? */
-  isLargeTxn(request: etcdserverpb.TxnRequest): boolean {
-    return isLargeTxn(this.#mvcc, request);
+  #readTxn(request: etcdserverpb.TxnRequest): Generator<void, Uint8Array> {
+    const mvcc = this.#mvcc;
+    const budget = new SliceBudget(mvcc, mvcc.readSizes.smallBytes);
+    return txnBody(mvcc, request, { budget, revision: mvcc.revision });
   }
 
-  /** The same as `txnReadOnly`, in steps between which the store may go on. Keeps the request. */
-  *largeTxnReadOnly(request: etcdserverpb.TxnRequest): Generator<void, Answer> {
-    const { revision } = this.#mvcc;
-    const body = yield* this.#readInSteps(
-      runTxnInSteps(this.#txnParts, request, revision),
-      () => 0,
-    );
-    return { revision, body };
+  /** Starts a large Range or read-only Txn at the current revision. The caller must release it. */
+  pinRead(request: ReadRequest): PinnedRead {
+    return new PinnedRead(this.#mvcc, request);
   }
 
-  /** The same, but ranges that may be long are left to the caller, as large ranges. */
-  *outlineTxnReadOnly(request: etcdserverpb.TxnRequest): Generator<void, TxnOutline> {
-    const steps = outlineTxn(this.#txnParts, request, this.#mvcc.revision);
-    return yield* this.#readInSteps(steps, ({ ranges }) => ranges.length);
+  /** Estimates the bytes of memory that `pinRead` needs for its selected keys. */
+  estimateRead(request: ReadRequest): Generator<void, number> {
+    return estimateSelection(this.#mvcc, request);
   }
 
-  /** Keeps compactions away from the steps of a transaction, and counts it. */
-  *#readInSteps<Result>(
-    steps: Generator<void, Result>,
-    operationsLeft: (result: Result) => number,
-  ): Generator<void, Result> {
-    const release = this.#mvcc.holdRevisions();
-    const { counters } = this;
-    let operations = 0;
-    try {
-      for (;;) {
-        // Others count theirs between the steps.
-        operations -= counters.operationsTotal;
-        const step = steps.next();
-        operations += counters.operationsTotal;
-        if (step.done === true) {
-          if (operations + operationsLeft(step.value) > 1) counters.txnsTotal++;
-          return step.value;
-        }
-        yield;
-      }
-    } finally {
-      release();
-    }
-  }
-
-  get #txnParts(): TxnStepsParts {
-    return { mvcc: this.#mvcc, ranges: this.#ranges, txns: this.#txns };
-  }
-
-  /**
-   * A range in chunks, all of one revision; `checkRange` must have passed. Keeps the request.
-   * @throws RequestError RangeStreamOrder, RangeStreamFilter.
-   */
+  /** Streams a range in key order. `checkRange` and `checkRangeStream` must have passed. */
   rangeStream(
     request: etcdserverpb.RangeRequest,
     options: { maxRequestBytes: number },
   ): RangeStream {
-    return new RangeStream(this.#current, request, options);
+    return new RangeStream(() => this.#mvcc, request, options);
+  }
+
+  get readSizes(): ReadSizes {
+    return this.#mvcc.readSizes;
   }
 
   /**
@@ -513,16 +408,12 @@ export class Store {
     });
     this.#checkpointRevision = checkpointRevision;
     this.#checkpointError = checkpointError;
-    const ranges = new RangeReader(mvcc);
-    const txns = new TxnRunner(mvcc, ranges);
     const compactor = new Compactor(mvcc, { crc32c, ...compactions });
     const quota = new Quota(backend, options.quotaBackendBytes);
     const applier = new Applier(
       {
         backend,
         mvcc,
-        ranges,
-        txns,
         compactor,
         quota,
         leases: this.lessor,
@@ -534,7 +425,7 @@ export class Store {
       },
       at ?? { index: metaCounter(backend, CONSISTENT_INDEX), term: metaCounter(backend, TERM) },
     );
-    return { mvcc, ranges, txns, compactor, quota, applier };
+    return { mvcc, compactor, quota, applier };
   }
 }
 

@@ -477,6 +477,37 @@ test("zero window: answers wait in bounded memory, new streams are refused, stal
   assert.ok(harness.limitsReached.includes("output_stall"));
 });
 
+test("an unread chunked response or server stream is canceled; a slow one and a bidi stream are not", () => {
+  const routes = new GrpcRoutes();
+  const canceled: string[] = [];
+  const part = new Uint8Array(200_000);
+  routes.unary("/test.Slow/Range", (_request, call) => {
+    call.onCancel(() => canceled.push("chunked"));
+    call.respondInParts(10 * part.length);
+    call.respondPart(part);
+  });
+  routes.serverStream("/test.Slow/Snapshot", (_request, call) => {
+    call.onCancel(() => canceled.push("stream"));
+    call.send(part);
+  });
+  routes.bidiStream("/test.Slow/Watch", (call) => {
+    call.onCancel(() => canceled.push("bidi"));
+    call.send(part);
+  });
+  const harness = peer({ routes });
+  harness.send(settings([4, 0]));
+  harness.request(1, "/test.Slow/Range");
+  harness.request(3, "/test.Slow/Snapshot");
+  harness.open(5, "/test.Slow/Watch");
+  for (let i = 0; i < 5; i++) {
+    harness.advance(DEFAULT_LIMITS.outputStallTimeoutMs - 2_000);
+    harness.send(windowUpdate(1, 5_000), windowUpdate(3, 5_000));
+  }
+  assert.deepEqual(canceled, []);
+  harness.advance(DEFAULT_LIMITS.outputStallTimeoutMs + 1_000);
+  assert.deepEqual(canceled, ["chunked", "stream"]);
+});
+
 test("slow read: a socket that takes nothing for a minute is closed", () => {
   const harness = peer({ isStuck: true });
   harness.request(1, UNARY, new Uint8Array(1_000));

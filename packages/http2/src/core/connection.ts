@@ -422,13 +422,13 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     }
   }
 
-  /** Ends streams whose complete answer the peer does not take. */
+  /** Resets streams whose response the peer has stopped reading. */
   #resetUnread(nowMs: number): void {
     for (const stream of [...this.sending.blocked]) {
       const outbox = stream.outbox;
       if (
         outbox !== null &&
-        outbox.ending !== null &&
+        (outbox.ending !== null || stream.resetsWhenUnread) &&
         nowMs - outbox.progressMs >= this.limits.outputStallTimeoutMs
       ) {
         this.#host.limitReached("output_stall");

@@ -46,6 +46,8 @@ export abstract class Http2Stream {
   readonly openedTick: number;
   receivedTick: number;
   outbox: Outbox | null = null;
+  /** Whether `outputStallTimeoutMs` applies even before the response is complete. */
+  resetsWhenUnread = false;
 
   constructor(id: number, stallRule: StallRule, nowTick: number) {
     this.id = id;

@@ -87,6 +87,8 @@ export class ServerCall
     this.#http = server.http;
     this.head = head;
     this.route = route;
+    // An unread response holds its handler's resources. A watch holds none: it catches up later.
+    this.resetsWhenUnread = !route.isBidi;
   }
 
   // ---- CallContext.

@@ -114,7 +114,7 @@ export interface MemberWorld {
   /** Needed where members of etcd 3.4 may put passwords into the log in clear text. */
   readonly passwordHasher?: PasswordHasher;
   readonly engine: BackendEngine;
-  /** Who fetches the records of large answers; by default this thread does, in slices. */
+  /** Fetches the records of large responses. By default the main thread does. */
   readonly readers?: RecordReaders;
   /** Where requests are traced: it learns when entries are written and applied. */
   readonly entryTimes?: EntryTimes | undefined;

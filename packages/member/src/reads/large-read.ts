@@ -1,327 +1,273 @@
 /**
- * Answers a range that is too large for one go. The key index is walked on this thread, in slices;
- * the records are fetched by a reader; the answer leaves in pieces, as fast as the client takes
- * them.
- *
- * A gRPC message begins with its length. Pieces are kept until that is known, as far as there is
- * memory; behind that the reader only measures, and makes those pieces when they are wanted.
+ * Serves one Range or read-only Txn that is too large to run without yielding. The read waits for
+ * memory, selects its keys, measures its records, and then sends them as fast as the client accepts
+ * them. While it waits for the client it holds no backend transaction.
  */
 
-import { type etcdserverpb, RequestError } from "@kvorum/proto";
+import { CorruptionError } from "@kvorum/base";
+import { RequestError } from "@kvorum/proto";
 import type { Backend } from "@kvorum/storage";
-import type { LargeRange, Store } from "@kvorum/store";
+import type { PinnedRead, ReadRequest, Store } from "@kvorum/store";
+import type { Logger } from "@kvorum/telemetry";
 import type { SlicedJobs } from "../upkeep/sliced-jobs.ts";
-import { KEPT_ANSWER_BYTES, WINDOW_PIECES } from "./limits.ts";
 import type { ReadBudget, ReadTicket } from "./read-budget.ts";
-import type { Reading, RecordReaders } from "./record-readers.ts";
+import { RecordQueue } from "./record-queue.ts";
+import type { RecordReaders } from "./record-readers.ts";
 
 export interface LargeReadParts {
   readonly store: Store;
   readonly backend: Backend;
-  readonly readers: RecordReaders;
+  /** Null to read all records on the main thread. */
+  readonly readers: RecordReaders | null;
   readonly jobs: SlicedJobs;
+  readonly logger: Logger;
+  readonly budget: ReadBudget;
+  /** Whether a snapshot is about to replace the store. No read starts until it has. */
+  isReplacingStore(): boolean;
 }
 
-/** Where an answer goes that is too large for one piece; a gRPC call is one. */
-export interface AnsweredCall {
+/** The part of a gRPC call that sends one message in parts. */
+export interface ChunkedCall {
   readonly isOpen: boolean;
-  /** Who shares the budget of one client. */
-  readonly peer: object;
+  /** Identifies the client, whose reads share a position in the queue for memory. */
+  readonly peer: { readonly address: string };
   onCancel(callback: () => void): void;
   onDrain(callback: () => void): void;
   respondInParts(messageBytes: number): void;
-  /** False while there is no room for more. */
+  /** Returns false to apply backpressure. */
   respondPart(part: Uint8Array): boolean;
 }
 
 export interface LargeReadCaller {
-  readonly call: AnsweredCall;
-  /** The first field of the answer. */
+  readonly call: ChunkedCall;
+  /** Encodes the first field of the response. */
   header(revision: number): Uint8Array;
-  /** Before the first byte leaves. @throws RequestError where the caller may not read any more. */
+  /** Called before the first byte is sent. @throws RequestError if permission was revoked. */
   checkAgain(): void;
-  /** Called once, unless the client leaves. */
+  /** Called once, with null on success. Not called if the client cancels. */
   ended(error: unknown): void;
 }
 
-/** Without a header the range is a part of another answer, and sends nothing before the first drain. */
-export type RangeCaller = Omit<LargeReadCaller, "header"> & {
-  readonly header: LargeReadCaller["header"] | null;
-};
-
-/** What a range needs of the budget. @throws RequestError FutureRev, Compacted. */
-export function neededBytes({ store }: LargeReadParts, request: etcdserverpb.RangeRequest): number {
-  return WINDOW_PIECES * store.readSizes.pieceBytes + store.largeRange(request).heldBytes;
-}
-
-/** Jobs are aborted when the leader's snapshot is about to replace the store. */
-export function isStoreReplaced(error: unknown, jobs: SlicedJobs): boolean {
-  return error instanceof RequestError && error.code === "Stopped" && !jobs.isClosed;
-}
-
 export class LargeRead {
-  readonly #options: LargeReadParts;
-  readonly #request: etcdserverpb.RangeRequest;
-  readonly #caller: RangeCaller;
-  readonly #left: () => void;
-  readonly #pieceBytes: number;
+  /** Advanced by the owner, which applies the limits on slow clients. */
+  readonly elapsed = { sendingMs: 0, idleMs: 0, pinnedMs: 0 };
+  /** The size of the backend when the read started to pin the store. Set by the owner. */
+  pinnedAtBytes = 0;
+  /** Whether the last attempt to retain records ran out of memory. */
+  lacksMemory = false;
+  readonly caller: LargeReadCaller;
+  readonly #parts: LargeReadParts;
+  readonly #request: ReadRequest;
+  readonly #finished: () => void;
   #ticket: ReadTicket | null = null;
-  #range: LargeRange | null = null;
-  #reading: Reading | null = null;
-  #releaseRevisions: (() => void) | null = null;
-  #stopWalk: (() => void) | null = null;
-  #isWalked = false;
-  #isOpened = false;
-  #isOver = false;
-  /** What the answer has behind the records. */
-  #tail: Uint8Array | null = null;
-  /** Bytes of all records, once known. */
-  #recordsBytes = -1;
-  /** Pieces that are not sent yet, and bytes of those that the index gave. */
-  #pieces: Uint8Array[] = [];
-  #indexBytes = 0;
-  /** The piece that the client is taking. */
-  #sending: Uint8Array | null = null;
-  /** Pieces that are sent, and whose memory the reader may have again. */
-  #sent: Uint8Array[] = [];
-  /** Granted to the reader and not sent yet; of these, beyond the window. */
-  #outstanding = 0;
-  #extraPieces = 0;
-  #isSending = false;
-  #hasRoom = false;
+  #isAdmitted = false;
+  #read: PinnedRead | null = null;
+  #queue: RecordQueue | null = null;
+  // Time-sliced work in progress.
+  #estimating: Generator<void, number> | null;
+  #selecting: Generator<void, void> | null = null;
+  #retaining: Generator<void, void> | null = null;
+  /** The rest of the response in reverse order. A number stands for that many bytes of records. */
+  #unsent: (Uint8Array | number)[] | null = null;
+  #hasCapacity = true;
+  #isRunning = false;
+  #isFinished = false;
 
   constructor(
-    options: LargeReadParts,
-    request: etcdserverpb.RangeRequest,
-    caller: RangeCaller,
-    left: () => void,
+    parts: LargeReadParts,
+    request: ReadRequest,
+    caller: LargeReadCaller,
+    finished: () => void,
   ) {
-    this.#options = options;
+    this.#parts = parts;
     this.#request = request;
-    this.#caller = caller;
-    this.#left = left;
-    this.#pieceBytes = options.store.readSizes.pieceBytes;
+    this.caller = caller;
+    this.#finished = finished;
+    this.#estimating = parts.store.estimateRead(request);
+    caller.call.onCancel(() => this.#finish(() => {}));
   }
 
-  enter(budget: ReadBudget): void {
-    const { call } = this.#caller;
-    call.onCancel(() => this.#end());
-    let bytes: number;
-    try {
-      bytes = neededBytes(this.#options, this.#request);
-    } catch (error) {
-      this.fail(error);
-      return;
+  get isSending(): boolean {
+    return this.#unsent !== null;
+  }
+
+  get isWaitingForClient(): boolean {
+    return !this.#hasCapacity;
+  }
+
+  /** Whether the read has selected its keys, and delays a compaction or holds a replaced store. */
+  get pinsStore(): boolean {
+    return this.#selecting === null && this.#read?.pinsStore === true;
+  }
+
+  /** Runs the read until it has to wait for memory, a reader thread or the client. */
+  readonly wake = (): void => {
+    if (this.#isRunning || this.#isFinished) return;
+    this.#isRunning = true;
+    const { jobs } = this.#parts;
+    jobs.run(
+      this.#work(),
+      () => {},
+      (error) => {
+        this.#isRunning = false;
+        // Replacing the store aborts all jobs, but the state of the read is not in the job.
+        const isAborted = error instanceof RequestError && error.code === "Stopped";
+        if (isAborted && !jobs.isClosed) this.wake();
+        else this.fail(error);
+      },
+    );
+  };
+
+  fail(error: unknown): void {
+    this.#finish(() => this.caller.ended(error));
+  }
+
+  /** Drops the prefetched chunks. */
+  trim(): void {
+    this.#queue?.trim();
+  }
+
+  /** Starts to copy the records for which the read pins the store. */
+  retain(): void {
+    const reserve = (bytes: number): boolean => {
+      this.lacksMemory = !this.#ticket!.tryTake(bytes);
+      return !this.lacksMemory;
+    };
+    this.#retaining ??= this.#read!.retain(this.#queue!.unsent, reserve);
+    this.wake();
+  }
+
+  /** Continues on a view of the old store if the keys are selected. Otherwise the read restarts. */
+  replacingStore(): void {
+    this.#retaining = null;
+    if (this.#selecting !== null) this.#release();
+    else this.#read?.detach(this.#parts.backend, (bytes) => this.#ticket!.take(bytes));
+  }
+
+  *#work(): Generator<void, void> {
+    while (!this.#isFinished && this.#step()) yield;
+    this.#isRunning = false;
+  }
+
+  /** Does one slice of work. Returns false if there is nothing to do before the next `wake`. */
+  #step(): boolean {
+    if (this.#estimating !== null) {
+      const estimate = this.#estimating.next();
+      if (estimate.done !== true) return true;
+      this.#estimating = null;
+      this.#enter(estimate.value);
     }
-    let isAtOnce = false;
-    const ticket = budget.enter(call.peer, bytes, () => {
-      if (this.#ticket === null) isAtOnce = true;
-      else this.#start();
-    });
-    this.#ticket = ticket;
-    if (ticket === null) this.fail(new RequestError("TooManyRequests"));
-    else if (isAtOnce) this.#start();
-  }
-
-  /** Instead of `enter`, where somebody else has waited for the budget. */
-  startWith(ticket: ReadTicket): void {
-    this.#caller.call.onCancel(() => this.#end());
-    this.#ticket = ticket;
-    this.#start();
-  }
-
-  #start(): void {
-    const { store, backend, readers, jobs } = this.#options;
-    try {
-      const range = store.largeRange(this.#request);
-      this.#range = range;
-      this.#releaseRevisions = store.holdRevisions();
-      const firstUnseen = backend.firstPendingRevision;
-      if (range.form === null) this.#isOpened = true;
-      else {
-        const reading = readers.open(backend, range.form, {
-          opened: () => this.#opened(),
-          piece: (bytes) => this.#add(bytes),
-          measured: (totalBytes) => this.#measured(totalBytes),
-          failed: (error) => this.fail(error),
-        });
-        this.#reading = reading;
-        this.#grant();
-      }
-      const walk = range.walk(
-        {
-          list: (list) => this.#reading!.add(list),
-          bytes: (piece) => {
-            this.#indexBytes += piece.length;
-            this.#pieces.push(piece);
-          },
-        },
-        firstUnseen,
-      );
-      this.#stopWalk = jobs.run(
-        walk,
-        (tail) => this.#walked(tail),
-        (error) => this.#walkFailed(error),
-      );
-    } catch (error) {
-      this.fail(error);
+    if (this.#read === null) {
+      if (!this.#isAdmitted || this.#parts.isReplacingStore()) return false;
+      this.#pin();
     }
-  }
-
-  #walked(tail: Uint8Array | null): void {
-    if (tail === null) {
-      this.#startOver();
-      return;
+    const queue = this.#queue!;
+    if (this.#selecting !== null) {
+      if (this.#selecting.next().done === true) this.#selecting = null;
+      else queue.measure(true);
+      return true;
     }
-    this.#tail = tail;
-    this.#isWalked = true;
-    this.#release();
-    if (this.#reading === null) this.#measured(this.#indexBytes);
-    else this.#reading.complete();
-  }
-
-  #walkFailed(error: unknown): void {
-    if (isStoreReplaced(error, this.#options.jobs)) this.#startOver();
-    else this.fail(error);
-  }
-
-  #startOver(): void {
-    if (this.#isOver) return;
-    this.#giveUpReading();
-    this.#pieces = [];
-    this.#indexBytes = 0;
-    this.#outstanding = 0;
-    this.#ticket?.give(this.#extraPieces * this.#pieceBytes);
-    this.#extraPieces = 0;
-    this.#isOpened = false;
-    this.#start();
-  }
-
-  #opened(): void {
-    this.#isOpened = true;
-    this.#release();
-  }
-
-  #release(): void {
-    if (!this.#isOpened || !this.#isWalked) return;
-    this.#releaseRevisions?.();
-    this.#releaseRevisions = null;
-  }
-
-  #add(piece: Uint8Array): void {
-    this.#pieces.push(piece);
-    if (this.#isSending) this.#send();
-    else this.#grant();
-  }
-
-  /** Lets the reader make pieces, as many as the answer may hold now; a few at a time. */
-  #grant(): void {
-    const reading = this.#reading;
-    if (reading === null) return;
-    let pieces = WINDOW_PIECES + this.#extraPieces - this.#outstanding;
-    // While the length is not known the answer may keep more, to be read once only.
-    const unmade = this.#outstanding + pieces - this.#pieces.length;
-    if (!this.#isSending && unmade <= WINDOW_PIECES / 2) {
-      const keptBytes = this.#extraPieces * this.#pieceBytes;
-      if (
-        keptBytes < KEPT_ANSWER_BYTES &&
-        this.#ticket!.tryTake(WINDOW_PIECES * this.#pieceBytes)
-      ) {
-        this.#extraPieces += WINDOW_PIECES;
-        pieces += WINDOW_PIECES;
-      } else if (unmade === 0) reading.measure();
+    if (this.#retaining?.next().done === true) this.#retaining = null;
+    if (this.#unsent === null) {
+      if (!queue.isMeasured) return queue.measure(false) || this.#retaining !== null;
+      this.#respond();
     }
-    if (this.#isSending ? pieces < WINDOW_PIECES / 2 : pieces === 0) return;
-    this.#outstanding += pieces;
-    reading.grant(pieces, this.#sent);
-    this.#sent = [];
-  }
-
-  #measured(totalBytes: number): void {
-    const { call, header, checkAgain } = this.#caller;
-    const tail = this.#tail!;
-    try {
-      checkAgain();
-    } catch (error) {
-      this.fail(error);
-      return;
-    }
-    this.#recordsBytes = totalBytes;
-    const head = header?.(this.#range!.revision);
-    call.onDrain(() => {
-      this.#hasRoom = true;
-      this.#send();
-    });
-    this.#isSending = true;
-    this.#ticket!.hasRead();
-    call.respondInParts((head?.length ?? 0) + totalBytes + tail.length);
-    if (this.#isOver) return;
-    if (head !== undefined) this.#hasRoom = call.respondPart(head);
     this.#send();
+    if (this.#isFinished) return false;
+    const isStalled = this.elapsed.idleMs > 0;
+    return (!isStalled && queue.prefetch()) || this.#retaining !== null;
+  }
+
+  #enter(selectionBytes: number): void {
+    const { budget, store } = this.#parts;
+    const bytes = selectionBytes + store.readSizes.chunkBytes;
+    this.#ticket = budget.enter(this.caller.call.peer, bytes, () => {
+      this.#isAdmitted = true;
+      this.wake();
+    });
+    if (this.#ticket === null) throw new RequestError("TooManyRequests");
+  }
+
+  #pin(): void {
+    const { backend, logger, readers, store } = this.#parts;
+    const read = store.pinRead(this.#request);
+    this.#read = read;
+    this.#selecting = read.select();
+    this.#queue = new RecordQueue({
+      backend,
+      readers,
+      logger,
+      ranges: read.ranges,
+      ticket: this.#ticket!,
+      chunkBytes: store.readSizes.chunkBytes,
+      fetched: this.wake,
+    });
+  }
+
+  #respond(): void {
+    const { call, checkAgain, header } = this.caller;
+    checkAgain();
+    const parts = [header(this.#read!.revision), ...this.#read!.layOut()];
+    this.#unsent = parts
+      .filter(({ length }) => length > 0)
+      .map((part) => (part instanceof Uint8Array ? part : part.length))
+      .reverse();
+    call.onDrain(() => {
+      this.#hasCapacity = true;
+      this.elapsed.idleMs = 0;
+      this.wake();
+    });
+    this.#ticket!.hasRead();
+    call.respondInParts(parts.reduce((sum, { length }) => sum + length, 0));
   }
 
   #send(): void {
-    const { call } = this.#caller;
-    while (this.#hasRoom && call.isOpen) {
-      // What was sent before is gone now that there is room.
-      if (this.#sending !== null) this.#taken(this.#sending);
-      this.#sending = this.#pieces.shift() ?? null;
-      if (this.#sending === null) break;
-      this.#recordsBytes -= this.#sending.length;
-      this.#hasRoom = call.respondPart(this.#sending);
+    const { call } = this.caller;
+    while (this.#hasCapacity && call.isOpen) {
+      this.#queue!.sent();
+      const part = this.#nextPart(this.#unsent!);
+      if (part === null) return;
+      this.#hasCapacity = call.respondPart(part);
     }
-    if (this.#hasRoom && this.#recordsBytes === 0 && call.isOpen) call.respondPart(this.#tail!);
-    if (call.isOpen) this.#grant();
-    else this.#finish(null);
+    if (!call.isOpen) this.#finish(() => this.caller.ended(null));
   }
 
-  #taken(piece: Uint8Array): void {
-    if (this.#reading === null) return;
-    this.#sent.push(piece);
-    this.#outstanding--;
-    if (this.#extraPieces === 0) return;
-    this.#extraPieces--;
-    this.#ticket!.give(this.#pieceBytes);
+  /** Returns null if the next records have not been fetched yet. */
+  #nextPart(unsent: (Uint8Array | number)[]): Uint8Array | null {
+    const next = unsent.at(-1)!;
+    if (typeof next !== "number") return unsent.pop() as Uint8Array;
+    const chunk = this.#queue!.take();
+    if (chunk === null) return null;
+    const remaining = next - chunk.bytes.length;
+    const isLast =
+      chunk.start.row + chunk.rows === this.#read!.ranges[chunk.start.range]!.finalRows;
+    if (isLast ? remaining !== 0 : remaining <= 0) {
+      throw new CorruptionError("records changed their length after they were measured", {
+        file: "bucket key",
+        offset: -1,
+      });
+    }
+    if (isLast) unsent.pop();
+    else unsent[unsent.length - 1] = remaining;
+    return chunk.bytes;
   }
 
-  fail(error: unknown): void {
-    if (this.#isOver) return;
-    this.#finish(error);
-  }
-
-  #finish(error: unknown): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+  /** @param notify - runs first, because the call uses its last chunk until it has ended. */
+  #finish(notify: () => void): void {
+    if (this.#isFinished) return;
+    this.#isFinished = true;
     try {
-      // First: until the call has ended, the piece that it is sending is not the reader's to fill.
-      this.#caller.ended(error);
+      notify();
     } finally {
-      this.#leave();
+      this.#release();
+      this.#ticket?.leave();
+      this.#finished();
     }
   }
 
-  #end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#leave();
-  }
-
-  #leave(): void {
-    this.#giveUpReading();
-    this.#pieces = [];
-    this.#ticket?.leave();
-    this.#left();
-  }
-
-  #giveUpReading(): void {
-    this.#stopWalk?.();
-    this.#stopWalk = null;
-    this.#releaseRevisions?.();
-    this.#releaseRevisions = null;
-    if (this.#sending !== null) this.#sent.push(this.#sending);
-    this.#reading?.close([...this.#sent, ...this.#pieces]);
-    this.#sending = null;
-    this.#sent = [];
-    this.#reading = null;
+  #release(): void {
+    this.#read?.release();
+    this.#queue?.close();
+    this.#read = this.#queue = this.#selecting = this.#retaining = null;
   }
 }

@@ -1,53 +1,143 @@
-/** The reads of a member that are too large for one go, all within one budget of memory. */
+/**
+ * All large reads of a member. They share one memory budget, and a periodic sweep keeps slow
+ * clients from pinning the store or blocking other reads (docs/decisions/0008-large-reads.md).
+ */
 
-import { type etcdserverpb, RequestError } from "@kvorum/proto";
+import type { TimerHandle, Timers } from "@kvorum/base";
+import { RequestError } from "@kvorum/proto";
+import type { ReadRequest } from "@kvorum/store";
 import { LargeRead, type LargeReadCaller, type LargeReadParts } from "./large-read.ts";
-import { LargeTxn } from "./large-txn.ts";
-import { READS_AT_ONCE, WAITING_READS } from "./limits.ts";
+import {
+  CONCURRENT_READS,
+  EVICT_IDLE_MS,
+  EVICT_SENDING_MS,
+  PIN_GROWTH_BYTES,
+  PIN_LIMIT_MS,
+  PIN_QUOTA_SHARE,
+  READS_BUDGET_BYTES,
+  SWEEP_INTERVAL_MS,
+  TRIM_AFTER_MS,
+  WAITING_READS,
+} from "./limits.ts";
 import { ReadBudget } from "./read-budget.ts";
 
-export interface LargeReadsOptions extends LargeReadParts {
+export interface LargeReadsOptions extends Omit<LargeReadParts, "budget" | "isReplacingStore"> {
+  readonly timers: Timers;
   readonly budget?: ReadBudget;
 }
 
 export class LargeReads {
-  readonly #options: LargeReadsOptions;
-  readonly #budget: ReadBudget;
-  readonly #running = new Set<LargeRead | LargeTxn>();
+  readonly #parts: LargeReadParts;
+  readonly #timers: Timers;
+  readonly #reads = new Set<LargeRead>();
+  #sweepTimer: TimerHandle | null = null;
+  #isReplacingStore = false;
 
   constructor(options: LargeReadsOptions) {
-    this.#options = options;
-    this.#budget =
+    const budget =
       options.budget ??
       new ReadBudget({
-        limitBytes: options.readers.budgetBytes,
+        limitBytes: options.readers?.budgetBytes ?? READS_BUDGET_BYTES,
         maxWaiting: WAITING_READS,
-        maxReading: READS_AT_ONCE,
+        maxReading: CONCURRENT_READS,
       });
+    this.#parts = { ...options, budget, isReplacingStore: () => this.#isReplacingStore };
+    this.#timers = options.timers;
   }
 
-  /** Reads and answers; keeps the request. `checkRange` must have passed. */
-  answer(request: etcdserverpb.RangeRequest, caller: LargeReadCaller): void {
-    const read = new LargeRead(this.#options, request, caller, () => this.#running.delete(read));
-    this.#running.add(read);
-    read.enter(this.#budget);
+  /**
+   * Serves a Range or a read-only Txn. The request must have passed `checkRange` or `checkTxn`, and
+   * its bytes must not change.
+   */
+  serve(request: ReadRequest, caller: LargeReadCaller): void {
+    if (!caller.call.isOpen) return;
+    const read = new LargeRead(this.#parts, request, caller, () => {
+      this.#reads.delete(read);
+      if (this.#reads.size > 0) return;
+      this.#sweepTimer?.cancel();
+      this.#sweepTimer = null;
+    });
+    this.#reads.add(read);
+    this.#scheduleSweep();
+    read.wake();
   }
 
-  /** The same for a transaction that only reads. `checkTxn` must have passed. */
-  answerTxn(request: etcdserverpb.TxnRequest, caller: LargeReadCaller): void {
-    const read = new LargeTxn(this.#options, request, caller, () => this.#running.delete(read));
-    this.#running.add(read);
-    read.enter(this.#budget);
+  /** Must be called before a snapshot replaces the store, and followed by `storeReplaced`. */
+  replacingStore(): void {
+    this.#isReplacingStore = true;
+    for (const read of this.#reads) read.replacingStore();
   }
 
-  /** Fails what is running. */
+  storeReplaced(): void {
+    this.#isReplacingStore = false;
+    for (const read of this.#reads) read.wake();
+  }
+
   failAll(error: RequestError): void {
-    for (const read of [...this.#running]) read.fail(error);
+    // Newest first, so that the memory of a failed read does not start one that is waiting.
+    for (const read of [...this.#reads].reverse()) read.fail(error);
   }
 
-  /** The same, for good; resolves when the backend may be closed. */
+  /** Fails all reads, and resolves when the backend may be closed. */
   async close(): Promise<void> {
     this.failAll(new RequestError("Stopped"));
-    await this.#options.readers.close();
+    await this.#parts.readers?.close();
+  }
+
+  #scheduleSweep(): void {
+    this.#sweepTimer ??= this.#timers.after(SWEEP_INTERVAL_MS, () => {
+      this.#sweepTimer = null;
+      this.#sweep();
+      if (this.#reads.size > 0) this.#scheduleSweep();
+    });
+  }
+
+  /** Time is counted in sweeps, so clients are not blamed while the process is suspended. */
+  #sweep(): void {
+    const { budget } = this.#parts;
+    let lacksMemory = budget.isShort;
+    for (const read of this.#reads) {
+      this.#unpin(read);
+      lacksMemory ||= read.lacksMemory;
+    }
+    const sending = [...this.#reads].filter(({ isSending }) => isSending);
+    for (const read of sending) {
+      const { elapsed } = read;
+      elapsed.sendingMs += SWEEP_INTERVAL_MS;
+      if (read.isWaitingForClient) elapsed.idleMs += SWEEP_INTERVAL_MS;
+      if ((lacksMemory ? elapsed.sendingMs : elapsed.idleMs) >= TRIM_AFTER_MS) read.trim();
+    }
+    if (!budget.isShort) return;
+    const slow = sending.filter(
+      ({ elapsed }) => elapsed.idleMs >= EVICT_IDLE_MS || elapsed.sendingMs >= EVICT_SENDING_MS,
+    );
+    for (const read of slow.sort((a, b) => b.elapsed.idleMs - a.elapsed.idleMs)) {
+      if (!budget.isShort) return;
+      this.#evict(read, "other reads need its memory");
+    }
+  }
+
+  #unpin(read: LargeRead): void {
+    const { backend, store } = this.#parts;
+    const { elapsed } = read;
+    if (!read.pinsStore) {
+      elapsed.pinnedMs = 0;
+      read.lacksMemory = false;
+      return;
+    }
+    if (elapsed.pinnedMs === 0) read.pinnedAtBytes = backend.sizeBytes;
+    elapsed.pinnedMs += SWEEP_INTERVAL_MS;
+    const maxGrowth = Math.min(PIN_GROWTH_BYTES, store.quotaBytes * PIN_QUOTA_SHARE);
+    const isOverLimit =
+      elapsed.pinnedMs > PIN_LIMIT_MS || backend.sizeBytes - read.pinnedAtBytes > maxGrowth;
+    if (read.lacksMemory && isOverLimit) {
+      this.#evict(read, "its revision was compacted, and its records do not fit into memory");
+    } else read.retain();
+  }
+
+  #evict(read: LargeRead, reason: string): void {
+    const remote = read.caller.call.peer.address;
+    this.#parts.logger.warn("canceled a large read of a slow client", { remote, reason });
+    read.fail(new RequestError("TooManyRequests"));
   }
 }

@@ -1,48 +1,71 @@
-/** Memory and slices of large reads. */
+/** Limits of large reads. See docs/decisions/0008-large-reads.md. */
 
 /**
- * Bytes that all large reads together may hold: lists of records, and pieces of answers on their
- * way. A read that does not fit waits for its turn. At most this part of the machine's memory, or
- * of what the process may have of it.
+ * Memory for all large reads together: selected keys, response chunks and retained records. The
+ * budget is the smaller of this and READS_BUDGET_SHARE of the memory available to the process.
  */
 export const READS_BUDGET_BYTES = 512 << 20;
 export const READS_BUDGET_SHARE = 1 / 8;
 
-/** Pieces of one answer between the reader and the client. */
-export const WINDOW_PIECES = 4;
+/** Chunks that a response fetches ahead of its client, if the budget has spare memory. */
+export const WINDOW_CHUNKS = 4;
 
 /**
- * Bytes that a short answer may hold beyond its window until its length is known, so that its
- * records are read once; a longer one is measured first, and read again for sending.
+ * Bytes that a response may buffer until its length is known, so that its records are read only
+ * once. The remaining records are measured first and read again for sending.
  */
-export const KEPT_ANSWER_BYTES = 256 << 20;
+export const BUFFERED_RESPONSE_BYTES = 256 << 20;
 
-/** Large reads whose records are fetched at once, before their first byte leaves. */
-export const READS_AT_ONCE = 8;
+/** Limits of one batch on a reader thread, and thus of its LMDB read transaction. */
+export const BATCH_CHUNKS = 8;
+export const BATCH_RECORDS = 16 * 1024;
+export const BATCH_MEASURED_BYTES = 8 << 20;
 
-/** Large reads that wait for memory; a further one is refused (TooManyRequests). */
+/** A range with fewer records is not worth a round trip to a reader thread. */
+export const THREAD_MIN_RECORDS = 16;
+
+/** Concurrent large reads that have not sent their first byte. More would only delay each other. */
+export const CONCURRENT_READS = 8;
+
+/** Large reads that may wait for memory. Further reads fail with TooManyRequests. */
 export const WAITING_READS = 10_000;
 
-/** Threads that read; one processor is left to the member. */
+/** How often running reads are checked against the limits below. */
+export const SWEEP_INTERVAL_MS = 100;
+
+/**
+ * A response drops its prefetched chunks if its client accepts no chunk for this long, or if it has
+ * been sending for this long and another read needs the memory.
+ */
+export const TRIM_AFTER_MS = 1000;
+
+/**
+ * If a read still lacks memory, a response is canceled whose client has accepted no chunk for
+ * EVICT_IDLE_MS, or that has been sending for EVICT_SENDING_MS.
+ */
+export const EVICT_IDLE_MS = 3000;
+export const EVICT_SENDING_MS = 60_000;
+
+/**
+ * A read that has no memory to retain its records delays a compaction, or keeps a replaced store
+ * open, for at most PIN_LIMIT_MS. It is canceled earlier if the backend grows by PIN_QUOTA_SHARE of
+ * the quota or by PIN_GROWTH_BYTES.
+ */
+export const PIN_LIMIT_MS = 60_000;
+export const PIN_QUOTA_SHARE = 1 / 8;
+export const PIN_GROWTH_BYTES = 256 << 20;
+
+/** Maximum number of reader threads. One CPU is left to the main thread. */
 export const READER_THREADS = 4;
 
-/** Of one thread, that a turn of the event loop takes: each may be a piece that is sent at once. */
-export const READER_MESSAGES_PER_TURN = 8;
-
-/** Records up to which a read does not wait for the start of the first thread, some 100 ms. */
+/** A range with more records waits for the first thread to start, which takes about 100 ms. */
 export const READS_BEFORE_THREAD_RECORDS = 10_000;
 
 /**
- * Bytes of such reads within a second from which on a thread is started. Less takes a twentieth of the
- * member's own thread, and disturbs small requests less than a second engine that starts and compiles.
+ * Shorter ranges start a thread at this rate. A lower rate takes less than 5% of the main thread,
+ * which delays small requests less than starting and warming up a thread does.
  */
 export const THREAD_FROM_BYTES_PER_SECOND = 16 << 20;
 
-/** Pieces whose memory the member's own thread keeps for its next reads: new memory costs page faults. */
-export const SPARE_PIECES = 32;
-
-/** Milliseconds that one turn of reading takes where it shares the member's thread. */
-export const READING_SLICE_MS = 4;
-
-/** A thread without work closes the store's file after this long: its space may be needed. */
-export const IDLE_FILE_MS = 5000;
+/** An idle thread frees its buffers and closes the store's file, which may have been replaced. */
+export const THREAD_IDLE_MS = 5000;

@@ -1,24 +1,25 @@
 /**
- * Memory that all large reads share. Each needs a part of it as long as it runs; one that finds no
- * room waits, and the next to run is always of the client that has the fewest running: a greedy one
- * waits for itself.
+ * The memory that all large reads share. A read that does not fit waits. The next read to start
+ * belongs to the client with the fewest running reads, so a greedy client delays only itself.
  */
 
-/** Part of the budget that may be given for more than reads need. */
-const EXTRA_SHARE = 3 / 4;
+/** Optional memory is granted only while less than this share of the budget is in use. */
+const OPTIONAL_SHARE = 3 / 4;
 
 export interface ReadTicket {
-  /** More memory, for what is not needed to go on; false where others may need it sooner. */
+  /** Takes optional memory. Returns false if other reads may need it. */
   tryTake(bytes: number): boolean;
-  /** Gives back some of that. */
+  /** Accounts for memory that is already allocated. */
+  take(bytes: number): void;
+  /** Returns memory from `tryTake` or `take`. */
   give(bytes: number): void;
-  /** The records are read, or their length is known: others may begin to read. */
+  /** The read has started to send, so it no longer counts toward `maxReading`. */
   hasRead(): void;
-  /** Gives everything back, or leaves the queue. */
+  /** Returns all memory, or leaves the queue. */
   leave(): void;
 }
 
-interface Waiting {
+interface Waiter {
   readonly client: object;
   readonly bytes: number;
   readonly start: () => void;
@@ -26,15 +27,17 @@ interface Waiting {
 
 export class ReadBudget {
   usedBytes = 0;
+  /** Whether the next read in the queue is waiting for memory. */
+  isShort = false;
   readonly #limitBytes: number;
   readonly #maxWaiting: number;
-  /** Reads at once that have nothing to send yet: many would only make each other late. */
   readonly #maxReading: number;
   #readingCount = 0;
-  /** In the order of their coming. */
-  readonly #waiting = new Set<Waiting>();
+  /** In arrival order. */
+  readonly #waiting = new Set<Waiter>();
   readonly #running = new Map<object, number>();
 
+  /** @param options.maxReading - limits the running reads that have not called `hasRead`. */
   constructor(options: { limitBytes: number; maxWaiting: number; maxReading?: number }) {
     this.#maxReading = options.maxReading ?? Number.POSITIVE_INFINITY;
     this.#limitBytes = options.limitBytes;
@@ -46,67 +49,72 @@ export class ReadBudget {
   }
 
   /**
-   * Clients are told apart by `client`, an object that all reads of one share. Calls `start` once there are `bytes` for this read: at once, or later. A read larger than the
-   * whole budget runs alone. Null: too many wait.
+   * Calls `start` when `bytes` are available, possibly before returning. A read larger than the whole
+   * budget runs alone. Returns null if the queue is full.
+   * @param client - an object that all reads of one client share.
    */
   enter(client: object, bytes: number, start: () => void): ReadTicket | null {
     if (this.#waiting.size >= this.#maxWaiting) return null;
     let extraBytes = 0;
     let isReading = true;
-    const hasRead = (): void => {
-      if (!isReading) return;
+    const stopReading = (): void => {
+      if (isReading) this.#readingCount--;
       isReading = false;
-      this.#readingCount--;
     };
-    const waiting: Waiting = { client, bytes, start };
-    this.#waiting.add(waiting);
+    const take = (more: number): void => {
+      extraBytes += more;
+      this.usedBytes += more;
+    };
+    const waiter: Waiter = { client, bytes, start };
+    this.#waiting.add(waiter);
     this.#admit();
     return {
       tryTake: (more) => {
-        // A part of the budget stays for those that come.
-        if (this.usedBytes + more > this.#limitBytes * EXTRA_SHARE) return false;
-        extraBytes += more;
-        this.usedBytes += more;
+        if (this.isShort || this.usedBytes + more > this.#limitBytes * OPTIONAL_SHARE) return false;
+        take(more);
         return true;
       },
+      take,
       give: (less) => {
-        extraBytes -= less;
-        this.usedBytes -= less;
+        take(-less);
         this.#admit();
       },
       hasRead: () => {
-        hasRead();
+        stopReading();
         this.#admit();
       },
       leave: () => {
-        if (this.#waiting.delete(waiting)) return;
-        hasRead();
-        const running = this.#running.get(client)! - 1;
-        if (running === 0) this.#running.delete(client);
-        else this.#running.set(client, running);
-        this.usedBytes -= bytes + extraBytes;
+        if (!this.#waiting.delete(waiter)) {
+          stopReading();
+          const running = this.#running.get(client)! - 1;
+          if (running === 0) this.#running.delete(client);
+          else this.#running.set(client, running);
+          this.usedBytes -= bytes + extraBytes;
+        }
         this.#admit();
       },
     };
   }
 
   #admit(): void {
+    this.isShort = false;
     while (this.#readingCount < this.#maxReading) {
-      let next: Waiting | null = null;
+      let next: Waiter | null = null;
       let fewest = Number.POSITIVE_INFINITY;
-      for (const waiting of this.#waiting) {
-        const running = this.#running.get(waiting.client) ?? 0;
-        if (running < fewest) {
-          next = waiting;
-          fewest = running;
-        }
+      for (const waiter of this.#waiting) {
+        const running = this.#running.get(waiter.client) ?? 0;
+        if (running >= fewest) continue;
+        next = waiter;
+        fewest = running;
+        if (running === 0) break;
       }
       if (next === null) return;
-      if (this.usedBytes > 0 && this.usedBytes + next.bytes > this.#limitBytes) return;
+      this.isShort = this.usedBytes > 0 && this.usedBytes + next.bytes > this.#limitBytes;
+      if (this.isShort) return;
       this.#waiting.delete(next);
       this.#readingCount++;
       this.usedBytes += next.bytes;
-      this.#running.set(next.client, (this.#running.get(next.client) ?? 0) + 1);
+      this.#running.set(next.client, fewest + 1);
       next.start();
     }
   }

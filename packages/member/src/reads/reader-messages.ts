@@ -1,48 +1,34 @@
 /**
- * What the member's thread and a reader thread tell each other.
+ * Messages between the main thread and a reader thread.
  *
- * Pieces lie in memory that both threads see, in chunks with numbers: the reader fills one, the
- * member gives it back when its bytes are sent. To hand memory over from thread to thread would cost
- * more than reading the records.
+ * The reader writes chunks to numbered shared buffers, which the main thread allocates and pools.
+ * Transferring a new buffer for each chunk would cost more than reading the records.
  */
 
-import type { RecordForm, RecordList } from "@kvorum/store";
+import type { RecordBatch } from "@kvorum/store";
 
-export type ToReader =
-  | {
-      readonly kind: "open";
-      readonly id: number;
-      /** The store's file, which keeps its name until "opened". */
-      readonly path: string;
-      readonly form: RecordForm;
-    }
-  | { readonly kind: "list"; readonly id: number; readonly list: RecordList }
-  | { readonly kind: "complete"; readonly id: number }
-  | {
-      readonly kind: "grant";
-      readonly id: number;
-      readonly pieces: number;
-      /** Chunks that may be filled again. */
-      readonly chunks: readonly number[];
-    }
-  | { readonly kind: "measure"; readonly id: number }
-  | { readonly kind: "close"; readonly id: number }
-  | { readonly kind: "stop" };
+export interface FetchMessage {
+  readonly kind: "fetch";
+  /** The store's file. It is not renamed before the response. */
+  readonly path: string;
+  readonly batch: RecordBatch;
+  /** The numbers of the buffers to fill. If empty, the records are only measured. */
+  readonly buffers: readonly number[];
+  /** Buffers that the reader does not have yet, in the order of their numbers. */
+  readonly newBuffers: readonly SharedArrayBuffer[];
+}
 
-export type FromReader =
-  | { readonly kind: "ready" }
-  | { readonly kind: "opened"; readonly id: number }
-  | {
-      readonly kind: "piece";
-      readonly id: number;
-      readonly chunk: number;
-      readonly length: number;
-      /** Of a chunk that is mentioned for the first time. */
-      readonly memory: SharedArrayBuffer | null;
-    }
-  /** A record that is larger than a chunk. */
-  | { readonly kind: "large-piece"; readonly id: number; readonly bytes: Uint8Array }
-  /** The numbers of all chunks so far are void, and their memory is free. */
-  | { readonly kind: "no-chunks" }
-  | { readonly kind: "measured"; readonly id: number; readonly totalBytes: number }
-  | { readonly kind: "failed"; readonly id: number; readonly reason: string };
+/** `reset` closes the store's file and drops all buffers. */
+export type ToReader = FetchMessage | { readonly kind: "reset" | "stop" };
+
+/** The response to a fetch. Responses arrive in the order of the requests. */
+export interface FetchedMessage {
+  readonly kind: "fetched";
+  rows: number;
+  length: number;
+  /** One for each buffer used. A record that does not fit into a buffer is sent as `oversized`. */
+  readonly chunks: { rows: number; length: number; oversized: Uint8Array | null }[];
+  error?: string;
+}
+
+export type FromReader = FetchedMessage | { readonly kind: "ready" };

@@ -1,50 +1,33 @@
 /**
- * A reader thread: fetches records from the store's file and makes pieces of answers of them. Or, with
- * another role, the thread that writes one batch (commit-thread.ts).
+ * The entry point of a reader thread, which fetches batches of records from the store's file. It
+ * keeps no state about a read, and holds an LMDB read transaction only while it works on a batch.
+ * With other worker data, the thread writes a commit instead (commit-thread.ts).
  */
 
 import { statSync } from "node:fs";
 import { parentPort, workerData } from "node:worker_threads";
-import type { TimerHandle } from "@kvorum/base";
-import { systemClock, systemTimers } from "@kvorum/base/system";
+import { copySharedBytes } from "@kvorum/base";
 import { LmdbRevisions } from "@kvorum/storage";
+import { copyRecords, measureRecords } from "@kvorum/store";
 import { COMMITS, serveCommit } from "./commit-thread.ts";
-import { IDLE_FILE_MS, READING_SLICE_MS } from "./limits.ts";
-import type { FromReader, ToReader } from "./reader-messages.ts";
-import { ReadingWork } from "./reading-work.ts";
-import { ReaderChunks } from "./shared-chunks.ts";
+import { BATCH_MEASURED_BYTES } from "./limits.ts";
+import type { FetchedMessage, FetchMessage, FromReader, ToReader } from "./reader-messages.ts";
 
 const port = parentPort!;
-const readings = new Map<number, ReadingWork>();
-/** Readings that may have something to do, in the order of their turns. */
-const busy = new Set<number>();
-const chunks = new ReaderChunks();
+let buffers: Uint8Array[] = [];
+/** Chunks are assembled here and then copied in one call; see `copySharedBytes`. */
+let draft: Uint8Array | null = null;
 let file: { readonly inode: number; readonly revisions: LmdbRevisions } | null = null;
-let isArmed = false;
-let idle: TimerHandle | null = null;
-
-function tell(message: FromReader, transferred: ArrayBuffer[] = []): void {
-  port.postMessage(message, transferred);
-}
-
-/** Gives back what the next reading may never need. */
-function rest(): void {
-  closeFile();
-  chunks.clear();
-  tell({ kind: "no-chunks" });
-}
 
 function closeFile(): void {
-  idle?.cancel();
-  idle = null;
   const closing = file?.revisions.close();
   file = null;
-  // The thread has written nothing, so nothing is lost with a handle that does not close.
+  // The handle is read-only, so a failure to close it loses nothing.
   closing?.catch(() => {});
 }
 
-/** The store's file as it is now; another one may have taken its name since the last reading. */
-function revisionsOf(path: string): LmdbRevisions {
+/** Reopens the file if a defragmentation or a snapshot has replaced it since the last batch. */
+function currentFile(path: string): LmdbRevisions {
   const { ino: inode } = statSync(path);
   if (file?.inode !== inode) {
     closeFile();
@@ -53,89 +36,55 @@ function revisionsOf(path: string): LmdbRevisions {
   return file.revisions;
 }
 
-function open(id: number, message: Extract<ToReader, { kind: "open" }>): void {
-  idle?.cancel();
-  idle = null;
-  const view = revisionsOf(message.path).openView();
-  const work = new ReadingWork(view, message.form, {
-    takeMemory: () => chunks.take(),
-    piece: (bytes) => {
-      const piece = chunks.filled(bytes);
-      if (piece !== null) tell({ kind: "piece", id, ...piece });
-      else tell({ kind: "large-piece", id, bytes }, [bytes.buffer as ArrayBuffer]);
-    },
-    measured: (totalBytes) => tell({ kind: "measured", id, totalBytes }),
-  });
-  readings.set(id, work);
-  tell({ kind: "opened", id });
-}
-
-function close(id: number): void {
-  busy.delete(id);
-  readings.get(id)?.close();
-  readings.delete(id);
-  if (readings.size === 0) idle ??= systemTimers.after(IDLE_FILE_MS, rest);
-}
-
-/** Runs the part of a reading's work; what it throws ends the reading. */
-function guarded(id: number, action: () => void): void {
+function fetchInto(
+  response: FetchedMessage,
+  { path, batch, buffers: numbers }: FetchMessage,
+): void {
+  const view = currentFile(path).openView();
   try {
-    action();
-  } catch (error) {
-    close(id);
-    tell({ kind: "failed", id, reason: error instanceof Error ? error.message : String(error) });
+    const copies = view.copies!;
+    if (numbers.length === 0) {
+      Object.assign(response, measureRecords(copies, batch, BATCH_MEASURED_BYTES));
+    }
+    for (const number of numbers) {
+      const buffer = buffers[number]!;
+      draft ??= new Uint8Array(buffer.length);
+      const chunk = copyRecords(copies, batch, response.rows, draft);
+      if (chunk === null) return;
+      const { bytes, rows } = chunk;
+      const oversized = bytes.buffer === draft.buffer ? null : bytes;
+      if (oversized === null) copySharedBytes(bytes, buffer, 0);
+      response.chunks.push({ rows, length: bytes.length, oversized });
+      response.rows += rows;
+      response.length += bytes.length;
+      if (response.rows === batch.count || response.length >= numbers.length * draft.length) return;
+    }
+  } finally {
+    view.close();
   }
-}
-
-function runTurn(): void {
-  isArmed = false;
-  const untilMs = systemClock.monotonicMs() + READING_SLICE_MS;
-  for (const id of busy) {
-    // Whoever has more to do goes behind the others.
-    busy.delete(id);
-    guarded(id, () => {
-      if (readings.get(id)!.step()) busy.add(id);
-    });
-    if (systemClock.monotonicMs() >= untilMs) break;
-  }
-  if (busy.size > 0) arm();
-}
-
-function arm(): void {
-  if (isArmed) return;
-  isArmed = true;
-  systemTimers.soon(runTurn);
 }
 
 function receive(message: ToReader): void {
-  if (message.kind === "stop") {
-    for (const id of [...readings.keys()]) close(id);
+  if (message.kind !== "fetch") {
     closeFile();
-    port.close();
+    buffers = [];
+    draft = null;
+    if (message.kind === "stop") port.close();
     return;
   }
-  const { id } = message;
-  if (message.kind === "open") {
-    guarded(id, () => open(id, message));
-    return;
+  for (const buffer of message.newBuffers) buffers.push(new Uint8Array(buffer));
+  const response: FetchedMessage = { kind: "fetched", rows: 0, length: 0, chunks: [] };
+  try {
+    fetchInto(response, message);
+  } catch (error) {
+    response.error = String(error);
   }
-  if (message.kind === "grant") chunks.giveBack(message.chunks);
-  const work = readings.get(id);
-  if (work === undefined) return;
-  if (message.kind === "close") {
-    close(id);
-    return;
-  }
-  if (message.kind === "list") work.add(message.list);
-  else if (message.kind === "complete") work.complete();
-  else if (message.kind === "grant") work.grant(message.pieces);
-  else work.measure();
-  busy.add(id);
-  arm();
+  const transferred = response.chunks.flatMap(({ oversized }) => oversized?.buffer ?? []);
+  port.postMessage(response, transferred as ArrayBuffer[]);
 }
 
 if (workerData === COMMITS) serveCommit(port);
 else {
   port.on("message", receive);
-  tell({ kind: "ready" });
+  port.postMessage({ kind: "ready" } satisfies FromReader);
 }

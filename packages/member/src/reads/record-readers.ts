@@ -1,43 +1,44 @@
-/**
- * The door between a large read and whatever fetches its records: a thread of its own in
- * production, slices of the member's thread in the simulator.
- */
+/** The interface between large reads and the threads that fetch their records. */
 
 import type { Backend } from "@kvorum/storage";
-import type { RecordForm, RecordList } from "@kvorum/store";
+import type { RecordBatch } from "@kvorum/store";
 
 export interface RecordReaders {
-  /** Memory that all readings together may take. */
+  /** Memory for all large reads together. */
   readonly budgetBytes: number;
   /**
-   * Begins to read what the backend has committed by now. The events come later, never during a
-   * call; none after `close`.
+   * Starts a fetch and calls `done` later. Returns false if no thread is available, in which case
+   * the caller reads the records itself.
    */
-  open(backend: Backend, form: RecordForm, events: ReadingEvents): Reading;
-  /** Ends all readings without a word; resolves when the store may be closed. */
+  tryFetch(backend: Backend, request: FetchRequest, done: (result: FetchResult) => void): boolean;
+  /** Reports bytes that were read on the main thread instead. Enough of them start a thread. */
+  countLocalRead(bytes: number): void;
+  /** Resolves when the backend may be closed. */
   close(): Promise<void>;
 }
 
-/** One answer's records. */
-export interface Reading {
-  /** The next records; the list belongs to the reading. */
-  add(list: RecordList): void;
-  /** That were all lists. */
-  complete(): void;
-  /** Allows so many further pieces. `memory`: of pieces that nobody needs any more. */
-  grant(pieces: number, memory: readonly Uint8Array[]): void;
-  /** Makes no piece for now, and only finds out how long the rest is. */
-  measure(): void;
-  /** `memory`: of all pieces that were not given back yet. */
-  close(memory: readonly Uint8Array[]): void;
+export interface FetchRequest {
+  /** The approximate number of records in the whole range. */
+  readonly rangeRecords: number;
+  /** 0 to measure the records without copying them. */
+  readonly maxChunks: number;
+  readonly chunkBytes: number;
+  makeBatch(): RecordBatch;
 }
 
-export interface ReadingEvents {
-  /** The records are held: compactions may go on. */
-  opened(): void;
-  /** The next bytes of the answer. */
-  piece(bytes: Uint8Array): void;
-  /** All pieces together, those to come included, have so many bytes. */
-  measured(totalBytes: number): void;
-  failed(error: unknown): void;
+/** Covers the first `rows` records of the batch. If `rows` is 0, the first could not be read. */
+export interface FetchResult {
+  readonly rows: number;
+  readonly length: number;
+  readonly chunks: readonly Chunk[];
+  /** Set if the thread itself failed. */
+  readonly error?: string;
+}
+
+/** Whole records, encoded as `kvs` elements of a RangeResponse. */
+export interface Chunk {
+  readonly bytes: Uint8Array;
+  readonly rows: number;
+  /** Set if `bytes` is in a pooled buffer of `chunkBytes`; returns the buffer to its pool. */
+  readonly recycle?: () => void;
 }

@@ -1,257 +1,217 @@
 /**
- * Reads on threads of their own. The first one starts for a long read, or for many shorter ones; until
- * one is ready others do what is soon done, and all where the store has no file.
+ * The pool of reader threads. The first thread starts for a long range, or when shorter ranges add
+ * up to a noticeable load on the main thread.
  */
 
 import { availableParallelism, totalmem } from "node:os";
 import { Worker } from "node:worker_threads";
-import type { Clock, Timers } from "@kvorum/base";
+import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { Backend, LentFile } from "@kvorum/storage";
-import type { RecordForm } from "@kvorum/store";
 import {
-  READER_MESSAGES_PER_TURN,
   READER_THREADS,
   READS_BEFORE_THREAD_RECORDS,
   READS_BUDGET_BYTES,
   READS_BUDGET_SHARE,
   THREAD_FROM_BYTES_PER_SECOND,
+  THREAD_IDLE_MS,
 } from "./limits.ts";
-import type { FromReader, ToReader } from "./reader-messages.ts";
-import type { Reading, ReadingEvents, RecordReaders } from "./record-readers.ts";
-import { MemberChunks } from "./shared-chunks.ts";
-import { SlicedReaders } from "./sliced-readers.ts";
+import type { FetchedMessage, FromReader, ToReader } from "./reader-messages.ts";
+import type { Chunk, FetchRequest, FetchResult, RecordReaders } from "./record-readers.ts";
 
-/** The bundle has its threads' files beside it, under its own extension. */
+/** In a bundle, the thread's file is next to it and has the same extension. */
 const THREAD_FILE = import.meta.url.endsWith(".cjs") ? "./reader-thread.cjs" : "./reader-thread.js";
 export const readerThreadUrl: URL = new URL(THREAD_FILE, import.meta.url);
 
-/** Readers of a member on disk: threads, as many as there are processors to spare. */
-export function threadReaders(ports: { clock: Clock; timers: Timers }): RecordReaders {
-  return new ThreadReaders({
-    clock: ports.clock,
-    timers: ports.timers,
-    fallback: new SlicedReaders(ports),
-    maxThreads: Math.min(READER_THREADS, Math.max(1, availableParallelism() - 1)),
-  });
+/** Readers with one thread for each spare CPU. */
+export function threadReaders({ clock, timers }: { clock: Clock; timers: Timers }): RecordReaders {
+  const maxThreads = Math.min(READER_THREADS, Math.max(1, availableParallelism() - 1));
+  return new ThreadReaders({ clock, timers, maxThreads });
 }
 
 export class ThreadReaders implements RecordReaders {
   readonly budgetBytes = Math.min(READS_BUDGET_BYTES, usableMemoryBytes() * READS_BUDGET_SHARE);
-  readonly #fallback: RecordReaders;
-  readonly #maxThreads: number;
+  readonly #options: { maxThreads: number; clock: Clock; timers: Timers };
   readonly #threads: ReaderThread[] = [];
-  readonly #clock: Clock;
-  readonly #timers: Timers;
-  /** What the fallback has read in the second that began then. */
-  #lateBytes = 0;
-  #lateSinceMs = Number.NEGATIVE_INFINITY;
+  /** Bytes read on the main thread in the second that started at `#localSinceMs`. */
+  #localBytes = 0;
+  #localSinceMs = Number.NEGATIVE_INFINITY;
+  #isThreadWanted = false;
   #isClosed = false;
 
-  /** @param options.fallback - reads where no thread can, or not soon enough. */
-  constructor(options: {
-    fallback: RecordReaders;
-    maxThreads: number;
-    clock: Clock;
-    timers: Timers;
-  }) {
-    this.#timers = options.timers;
-    this.#clock = options.clock;
-    this.#fallback = options.fallback;
-    this.#maxThreads = options.maxThreads;
+  constructor(options: { maxThreads: number; clock: Clock; timers: Timers }) {
+    this.#options = options;
   }
 
-  /** Those that are starting included. */
+  /** Includes threads that are starting. */
   get threadsCount(): number {
     return this.#threads.length;
   }
 
-  open(backend: Backend, form: RecordForm, events: ReadingEvents): Reading {
-    const file = this.#isClosed ? null : backend.lendFile();
-    if (file === null) return this.#fallback.open(backend, form, events);
-    // What is read sooner than a thread starts need not wait for it.
-    const isLong = form.maxRecords > READS_BEFORE_THREAD_RECORDS;
-    if (isLong || this.#threads.some(({ isReady }) => isReady)) {
-      return this.#idlestThread().open(file, form, events);
+  tryFetch(backend: Backend, request: FetchRequest, done: (result: FetchResult) => void): boolean {
+    const isLong = request.rangeRecords > READS_BEFORE_THREAD_RECORDS;
+    const isWorthIt = isLong || this.#threads.some(({ isReady }) => isReady);
+    if (this.#isClosed || !(isWorthIt || this.#isThreadWanted)) return false;
+    let thread: ReaderThread;
+    try {
+      this.#isThreadWanted = false;
+      thread = this.#idlestThread();
+    } catch (error) {
+      // Creating a thread fails if the process is at its limit.
+      this.#options.timers.soon(() =>
+        done({ rows: 0, length: 0, chunks: [], error: String(error) }),
+      );
+      return true;
     }
-    file.release();
-    const piece = (bytes: Uint8Array): void => {
-      this.#countOwnWork(bytes.length);
-      events.piece(bytes);
-    };
-    return this.#fallback.open(backend, form, { ...events, piece });
+    return isWorthIt && thread.tryFetch(backend, request, done);
+  }
+
+  countLocalRead(bytes: number): void {
+    if (this.#threads.length > 0) return;
+    const nowMs = this.#options.clock.monotonicMs();
+    if (nowMs - this.#localSinceMs >= 1000) {
+      this.#localSinceMs = nowMs;
+      this.#localBytes = 0;
+    }
+    this.#localBytes += bytes;
+    if (this.#localBytes < THREAD_FROM_BYTES_PER_SECOND) return;
+    this.#localBytes = 0;
+    this.#isThreadWanted = true;
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    await Promise.all([this.#fallback.close(), ...this.#threads.map((thread) => thread.stop())]);
+    await Promise.all(this.#threads.map((thread) => thread.stop()));
   }
 
-  /** One that is ready, if there is any; where all are busy, another one starts for later. */
+  /** Prefers a thread that is ready. If all are busy, starts another for later batches. */
   #idlestThread(): ReaderThread {
     const threads = this.#threads;
     const ready = threads.filter(({ isReady }) => isReady);
-    const idlest = ready.sort((a, b) => a.readingsCount - b.readingsCount)[0];
-    if (idlest !== undefined && idlest.readingsCount === 0) return idlest;
+    const idlest = ready.sort((a, b) => a.pendingCount - b.pendingCount)[0];
+    if (idlest?.pendingCount === 0) return idlest;
     const starting = threads.find(({ isReady }) => !isReady);
     if (starting !== undefined) return idlest ?? starting;
-    if (threads.length >= this.#maxThreads) return idlest!;
+    if (threads.length >= this.#options.maxThreads) return idlest!;
     const thread = this.#startThread();
     return idlest ?? thread;
   }
 
   #startThread(): ReaderThread {
     const threads = this.#threads;
-    const thread = new ReaderThread(this.#timers, () => threads.splice(threads.indexOf(thread), 1));
+    const exited = (): unknown => threads.splice(threads.indexOf(thread), 1);
+    const thread = new ReaderThread(this.#options.timers, exited);
     threads.push(thread);
     return thread;
   }
-
-  #countOwnWork(bytes: number): void {
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs - this.#lateSinceMs >= 1000) {
-      this.#lateSinceMs = nowMs;
-      this.#lateBytes = 0;
-    }
-    this.#lateBytes += bytes;
-    if (this.#lateBytes < THREAD_FROM_BYTES_PER_SECOND || this.#threads.length > 0) return;
-    this.#lateBytes = 0;
-    this.#startThread();
-  }
 }
 
-/** What the machine has, or less where the process is confined. */
+/** The memory of the host, or the limit of the process if that is lower. */
 function usableMemoryBytes(): number {
-  const confinedTo = process.constrainedMemory();
-  return confinedTo > 0 ? Math.min(confinedTo, totalmem()) : totalmem();
+  const limit = process.constrainedMemory();
+  return limit > 0 ? Math.min(limit, totalmem()) : totalmem();
 }
 
-interface OpenReading {
-  readonly events: ReadingEvents;
+/** Shared buffers by number, and the numbers that are not in use. */
+interface BufferPool {
+  readonly buffers: Uint8Array[];
+  readonly free: number[];
+}
+
+interface PendingFetch {
   readonly file: LentFile;
+  readonly buffers: readonly number[];
+  readonly done: (result: FetchResult) => void;
 }
 
 class ReaderThread {
   isReady = false;
   readonly #worker = new Worker(readerThreadUrl);
-  readonly #readings = new Map<number, OpenReading>();
-  readonly #chunks = new MemberChunks();
-  readonly #exited: Promise<void>;
-  /**
-   * Taken once in a turn, a few at a time. Node hands over up to a thousand messages in one go,
-   * those that come meanwhile too, and each piece that is sent makes the reader bring another.
-   */
-  readonly #inbox: FromReader[] = [];
   readonly #timers: Timers;
-  #nextId = 1;
+  readonly #exited: Promise<void>;
+  readonly #pending: PendingFetch[] = [];
+  #pool: BufferPool = { buffers: [], free: [] };
+  #idle: TimerHandle | null = null;
 
-  constructor(timers: Timers, ended: () => void) {
+  constructor(timers: Timers, exited: () => void) {
     this.#timers = timers;
     const worker = this.#worker;
-    let failure = new Error("a reader thread has ended");
+    let error = "the reader thread exited";
     worker.on("message", (message: FromReader) => {
-      if (this.#inbox.push(message) === 1) timers.soon(this.#takeInbox);
+      if (message.kind === "ready") this.isReady = true;
+      else this.#receive(message);
     });
-    worker.on("error", (error) => {
-      failure = error;
+    worker.on("error", (cause) => {
+      error = String(cause);
     });
     this.#exited = new Promise((resolve) => {
       worker.on("exit", () => {
-        ended();
-        for (const id of [...this.#readings.keys()]) this.#fail(id, failure);
+        exited();
+        while (this.#pending.length > 0) {
+          this.#receive({ kind: "fetched", rows: 0, length: 0, chunks: [], error });
+        }
+        this.#idle?.cancel();
         resolve();
       });
     });
-    // The process may end without it; `stop` waits.
+    // The thread does not keep the process alive, except during `stop`.
     worker.unref();
   }
 
-  get readingsCount(): number {
-    return this.#readings.size;
+  get pendingCount(): number {
+    return this.#pending.length;
   }
 
-  open(file: LentFile, form: RecordForm, events: ReadingEvents): Reading {
-    const id = this.#nextId++;
-    this.#readings.set(id, { events, file });
-    this.#tell({ kind: "open", id, path: file.path, form });
-    return {
-      add: (list) => {
-        const columns = [list.mains, list.subs, list.sortNumbers].filter(
-          (column) => column !== null,
-        );
-        // Handed records may share their memory with others, so they are copied.
-        this.#tell(
-          { kind: "list", id, list },
-          columns.map(({ buffer }) => buffer as ArrayBuffer),
-        );
-      },
-      complete: () => this.#tell({ kind: "complete", id }),
-      grant: (pieces, memory) => {
-        this.#tell({ kind: "grant", id, pieces, chunks: this.#chunks.numbersOf(memory) });
-      },
-      measure: () => this.#tell({ kind: "measure", id }),
-      close: (memory) => {
-        if (memory.length > 0) this.#giveBack(id, memory);
-        const reading = this.#readings.get(id);
-        if (reading === undefined) return;
-        this.#readings.delete(id);
-        reading.file.release();
-        this.#tell({ kind: "close", id });
-      },
+  tryFetch(backend: Backend, request: FetchRequest, done: (result: FetchResult) => void): boolean {
+    const batch = request.makeBatch();
+    const file = backend.lendFile();
+    if (file === null) return false;
+    const pool = this.#pool;
+    const newBuffers: SharedArrayBuffer[] = [];
+    const allocate = (): number => {
+      const buffer = new SharedArrayBuffer(request.chunkBytes);
+      newBuffers.push(buffer);
+      return pool.buffers.push(new Uint8Array(buffer)) - 1;
     };
+    const buffers = Array.from({ length: request.maxChunks }, () => pool.free.pop() ?? allocate());
+    this.#idle?.cancel();
+    this.#pending.push({ file, buffers, done });
+    this.#post({ kind: "fetch", path: file.path, batch, buffers, newBuffers });
+    return true;
   }
 
   async stop(): Promise<void> {
-    this.#readings.clear();
     this.#worker.ref();
-    this.#tell({ kind: "stop" });
+    this.#post({ kind: "stop" });
     await this.#exited;
   }
 
-  /** Chunks of a reading that is over. */
-  #giveBack(id: number, pieces: readonly Uint8Array[]): void {
-    this.#tell({ kind: "grant", id, pieces: 0, chunks: this.#chunks.numbersOf(pieces) });
+  #receive(message: FetchedMessage): void {
+    const { file, buffers, done } = this.#pending.shift()!;
+    const pool = this.#pool;
+    file.release();
+    const chunks = message.chunks.map(({ rows, length, oversized }, i): Chunk => {
+      const number = buffers[i]!;
+      const recycle = (): unknown => pool.free.push(number);
+      if (oversized === null)
+        return { bytes: pool.buffers[number]!.subarray(0, length), rows, recycle };
+      recycle();
+      return { bytes: oversized, rows };
+    });
+    pool.free.push(...buffers.slice(chunks.length));
+    if (this.#pending.length === 0) this.#idle = this.#timers.after(THREAD_IDLE_MS, this.#reset);
+    // Node delivers up to 1000 messages without running anything else, including messages that
+    // arrive meanwhile. Calling `done` here would let a fast client and a fast reader starve others.
+    this.#timers.soon(() => done({ ...message, chunks }));
   }
 
-  #tell(message: ToReader, transferred: ArrayBuffer[] = []): void {
-    this.#worker.postMessage(message, transferred);
-  }
-
-  readonly #takeInbox = (): void => {
-    const messages = this.#inbox.splice(0, READER_MESSAGES_PER_TURN);
-    if (this.#inbox.length > 0) this.#timers.soon(this.#takeInbox);
-    for (const message of messages) this.#receive(message);
+  readonly #reset = (): void => {
+    // Chunks that slow clients still hold keep their own buffers alive, but not the others.
+    this.#pool.buffers.length = 0;
+    this.#pool = { buffers: [], free: [] };
+    this.#post({ kind: "reset" });
   };
 
-  #receive(message: FromReader): void {
-    if (message.kind === "ready") {
-      this.isReady = true;
-      return;
-    }
-    if (message.kind === "no-chunks") {
-      this.#chunks.clear();
-      return;
-    }
-    const piece = message.kind === "piece" ? this.#chunks.piece(message) : null;
-    const reading = this.#readings.get(message.id);
-    if (reading === undefined) {
-      if (piece !== null) this.#giveBack(message.id, [piece]);
-      return;
-    }
-    const { events, file } = reading;
-    if (message.kind === "opened") {
-      file.release();
-      events.opened();
-    } else if (piece !== null) events.piece(piece);
-    else if (message.kind === "large-piece") events.piece(message.bytes);
-    else if (message.kind === "measured") events.measured(message.totalBytes);
-    else if (message.kind === "failed") this.#fail(message.id, new Error(message.reason));
-  }
-
-  #fail(id: number, error: Error): void {
-    const reading = this.#readings.get(id);
-    if (reading === undefined) return;
-    this.#readings.delete(id);
-    reading.file.release();
-    reading.events.failed(error);
+  #post(message: ToReader): void {
+    this.#worker.postMessage(message);
   }
 }

@@ -20,7 +20,6 @@ export {
   MemberRemoved,
   OutdatedRelease,
   SERVER_VERSION,
-  SlicedReaders,
 } from "@kvorum/member";
 export { Logger, MetricsRegistry } from "@kvorum/telemetry";
 export { type PasswordAlgorithm, Passwords } from "../auth/passwords.ts";

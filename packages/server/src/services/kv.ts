@@ -4,9 +4,8 @@
  * the member that got the request decides alone.
  */
 
-import type { GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/http2";
-import type { LargeReadCaller } from "@kvorum/member";
-import { etcdserverpb, GrpcStatus, int64Size, RequestError, Writer } from "@kvorum/proto";
+import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
+import { etcdserverpb, RequestError } from "@kvorum/proto";
 import {
   checkDeleteRange,
   checkRange,
@@ -17,9 +16,10 @@ import {
   RequestField,
   txnCost,
 } from "@kvorum/store";
+import { largeReadCaller } from "./large-read-caller.ts";
 import { admitLeasedPut, admitLeasedTxn } from "./leased-keys.ts";
 import type { RunSliced } from "./maintenance.ts";
-import { runRepeatable } from "./repeatable-job.ts";
+import { streamRange } from "./range-stream.ts";
 import type { ServedMember } from "./served-member.ts";
 import {
   failCall,
@@ -54,7 +54,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       const answer = store.smallRange(request);
       if (answer === null) {
         const kept = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() };
-        member.reads.answer(kept, largeCaller(member, call, ended));
+        member.reads.serve(kept, largeReadCaller(member, call, call, ended));
         return;
       }
       call.respondJoined(headers.field(answer.revision, member.appliedTerm), answer.body);
@@ -137,7 +137,8 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       call.respondJoined(headers.field(small.revision, member.appliedTerm), small.body);
       return;
     }
-    member.reads.answerTxn(etcdserverpb.decodeTxnRequest(bytes.slice()), largeCaller(member, call));
+    const kept = etcdserverpb.decodeTxnRequest(bytes.slice());
+    member.reads.serve(kept, largeReadCaller(member, call, call));
   };
 
   unary(routes, member, `${service}/Txn`, etcdserverpb.decodeTxnRequest, (request, call, bytes) => {
@@ -192,88 +193,4 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       failStream(member, call, error);
     }
   });
-}
-
-/** A call whose permissions were just checked, as a large read sees it. */
-function largeCaller(
-  member: ServedMember,
-  call: UnaryCall,
-  ended?: (isSuccess: boolean) => void,
-): LargeReadCaller {
-  const { auth } = member.store;
-  const { revision: authRevision } = auth;
-  const isGranted = member.callers.of(call) !== null;
-  return {
-    call,
-    header: (revision) => member.headers.field(revision, member.appliedTerm),
-    checkAgain: () => {
-      // What was granted when the request came may be taken back by now.
-      if (isGranted && auth.revision !== authRevision) throw new RequestError("AuthOldRevision");
-    },
-    ended: (error) => {
-      if (error instanceof RequestError) failCall(member, call, error);
-      else if (error !== null) {
-        member.logger.error("failed to read a large range", { error: String(error) });
-        call.fail(GrpcStatus.Internal, "internal error");
-      }
-      ended?.(error === null);
-    },
-  };
-}
-
-/**
- * Sends chunk after chunk of one revision, no faster than the client takes them, in slices between
- * which the member goes on.
- */
-function streamRange(
-  member: ServedMember,
-  request: etcdserverpb.RangeRequest,
-  call: StreamCall,
-  runSliced: RunSliced,
-): void {
-  const { auth } = member.store;
-  const caller = member.callers.of(call);
-  if (caller !== null) auth.checkRange(caller, request);
-  const { revision } = auth;
-  const cursor = member.store.rangeStream(request, { maxRequestBytes: member.maxRequestBytes });
-  function* send(): Generator<void, void> {
-    while (call.isOpen) {
-      const chunk = yield* cursor.nextInSlices();
-      // What was granted when the stream began may be taken back by now.
-      if (caller !== null && auth.revision !== revision) throw new RequestError("AuthOldRevision");
-      if (chunk === null) {
-        call.end();
-        return;
-      }
-      const header =
-        chunk.revision > 0
-          ? member.headers.field(chunk.revision, member.appliedTerm)
-          : new Uint8Array(0);
-      if (!call.sendJoined(...wrapRangeResponse(header, chunk.body))) return;
-      yield;
-    }
-  }
-  let stop = (): void => {};
-  const pump = (): void => {
-    stop = runRepeatable(
-      runSliced,
-      send,
-      () => {},
-      (error) => failStream(member, call, error),
-    );
-  };
-  call.onCancel(() => stop());
-  call.onDrain(pump);
-  pump();
-}
-
-/** RangeStreamResponse is a message whose field 1 is the RangeResponse. */
-function wrapRangeResponse(header: Uint8Array, body: Uint8Array): [Uint8Array, Uint8Array] {
-  const length = header.length + body.length;
-  const writer = new Writer(1 + int64Size(length) + header.length);
-  writer.byte(0x0a);
-  writer.int64(length);
-  writer.buffer.set(header, writer.position);
-  writer.position += header.length;
-  return [writer.finish(), body];
 }

@@ -21,7 +21,7 @@ export interface ServedMember {
   readonly clientRequests: ClientRequests;
   readonly timing: RequestTiming;
   /** For ranges that `store.smallRange` refuses. */
-  readonly reads: Pick<LargeReads, "answer" | "answerTxn">;
+  readonly reads: Pick<LargeReads, "serve">;
   readonly logger: Pick<Logger, "error" | "warn" | "info">;
   /** Who calls, and what they may do here. */
   readonly callers: Callers;

@@ -133,10 +133,14 @@ class Site {
     return call;
   }
 
-  streamRange(): RecordedCall {
+  streamRange(options: Partial<etcdserverpb.RangeRequest> = {}): RecordedCall {
     const path = "/etcdserverpb.KV/RangeStream";
     const call = new RecordedCall(path, { tlsCommonName: "reader" });
-    const request = etcdserverpb.encodeRangeRequest({ key: bytes("k"), rangeEnd: bytes("l") });
+    const request = etcdserverpb.encodeRangeRequest({
+      key: bytes("k"),
+      rangeEnd: bytes("l"),
+      ...options,
+    });
     (this.#routes.find(path)!.serverStreamHandler as ServerStreamHandler)(request, call);
     return call;
   }
@@ -184,6 +188,40 @@ test("RangeStream leaves nothing behind when the client has gone", () => {
   site.member.apply(RequestField.COMPACTION, compaction, null);
   while (store.runCompactionSlice());
   assert.equal(store.isCompactionDue, false);
+});
+
+test("RangeStream sorts by a target without an order, as Range does", () => {
+  const site = new Site();
+  const { member } = site;
+  const { CREATE, MOD, VALUE, VERSION } = etcdserverpb.SortTarget;
+  const all = { ...etcdserverpb.createRangeRequest(), key: bytes("k"), rangeEnd: bytes("l") };
+  const byKey = member.store.range(all).body;
+  const [first] = etcdserverpb.decodeRangeResponse(byKey).kvs;
+  const put = etcdserverpb.encodePutRequest({ key: first!.key, value: bytes("zzz") });
+  assert.equal(member.apply(RequestField.PUT, put, member.store.auth.rootCaller).error, null);
+  for (const sortTarget of [CREATE, MOD, VALUE, VERSION]) {
+    const call = site.streamRange({ sortTarget });
+    const chunks = call.messages.map(
+      (message) => etcdserverpb.decodeRangeStreamResponse(new Uint8Array(message)).rangeResponse!,
+    );
+    const expected = etcdserverpb.decodeRangeResponse(
+      member.store.range({ ...all, sortTarget }).body,
+    );
+    assert.equal(call.status, 0);
+    assert.deepEqual(
+      chunks.flatMap(({ kvs }) => kvs),
+      expected.kvs,
+    );
+    assert.deepEqual(
+      [chunks.at(-1)!.header!.revision, chunks.at(-1)!.count],
+      [member.store.revision, KEYS],
+    );
+    if (sortTarget === MOD) assert.deepEqual(expected.kvs.at(-1)!.key, first!.key);
+  }
+  const empty = site.streamRange({ sortTarget: MOD, key: bytes("kzzz") });
+  assert.deepEqual([empty.status, empty.messages.length, keysCount(empty)], [0, 1, 0]);
+  const ordered = site.streamRange({ sortTarget: MOD, sortOrder: etcdserverpb.SortOrder.ASCEND });
+  assert.equal(ordered.errorText, new RequestError("RangeStreamOrder").message);
 });
 
 test("RangeStream fails when the member stops", () => {

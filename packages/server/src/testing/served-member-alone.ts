@@ -62,8 +62,11 @@ export class ServedMemberAlone implements ServedMember {
   /** Messages with their errors. */
   readonly loggedErrors: string[] = [];
   readonly reads: ServedMember["reads"] = {
-    answer: (request, caller) => answerAtOnce(this.store.range(request), caller),
-    answerTxn: (request, caller) => answerAtOnce(this.store.txnReadOnly(request), caller),
+    serve: (request, caller) =>
+      answerAtOnce(
+        "key" in request ? this.store.range(request) : this.store.txnReadOnly(request),
+        caller,
+      ),
   };
   readonly logger: ServedMember["logger"] = {
     info: () => {},

@@ -36,7 +36,7 @@ class Story {
   private constructor(stepKeys: number) {
     this.stage = makeCluster(3, {
       ...tinyReads,
-      readSizes: { ...tinyReads.readSizes, sliceKeys: stepKeys, listRecords: 2 * stepKeys },
+      readSizes: { ...tinyReads.readSizes, sliceKeys: stepKeys },
       snapshotCount: 10,
       snapshotCatchUpEntries: 5,
       quotaBackendBytes: 0,

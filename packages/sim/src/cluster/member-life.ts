@@ -21,7 +21,6 @@ import {
   peerServices,
   type Services,
   SignedTokens,
-  SlicedReaders,
 } from "@kvorum/server/member";
 import type { FileSystem } from "@kvorum/storage";
 import type { MemberDisk } from "../world/disk.ts";
@@ -30,11 +29,9 @@ import type { Host, Network, Station } from "../world/network.ts";
 import { SimulatedPeerRequests } from "../world/peer-requests.ts";
 import { SimulatedTransport } from "../world/peer-transport.ts";
 import type { Process } from "../world/process.ts";
+import { SimulatedReaders } from "../world/record-readers.ts";
 import type { ServingLife } from "./calls.ts";
 import { captureNode } from "./node-capture.ts";
-
-/** Between two steps of a large read, so that something may come in between. */
-const READING_TURN_MS = 2;
 
 export interface LifeOptions {
   readonly host: Host;
@@ -152,14 +149,7 @@ export class MemberLife implements ServingLife {
         hashSeed: random.below(2 ** 32),
         fileSystem,
         engine: content.engine(process, fileSystem),
-        readers: new SlicedReaders({
-          clock,
-          timers: {
-            after: (delayMs, callback) => process.after(delayMs, callback),
-            // A large read takes long enough for something to come in between.
-            soon: (callback) => process.after(READING_TURN_MS, callback),
-          },
-        }),
+        readers: new SimulatedReaders(process),
         openTransport: ({ memberId }, receiver) => {
           const beforeSend = (): void => disk.point(process, "before send");
           this.transport = new SimulatedTransport({ network, host, process, receiver, beforeSend });

@@ -61,10 +61,7 @@ export const tinyReads: Pick<Plan["settings"], "readSizes" | "jobSliceMs"> = {
     smallBytes: 100,
     smallCountKeys: 1,
     sliceKeys: 1,
-    firstListRecords: 1,
-    listRecords: 2,
-    indexAnswerKeys: 3,
-    pieceBytes: 60,
+    chunkBytes: 60,
   },
   jobSliceMs: 0,
 };

@@ -123,7 +123,7 @@ export interface Backend {
    */
   readonly firstPendingRevision: number;
   openRevisions(): RevisionsView;
-  /** Null where there is no file that `LmdbRevisions` reads. */
+  /** Null if there is no file for `LmdbRevisions`, or if another file is waiting to replace it. */
   lendFile(): LentFile | null;
 }
 

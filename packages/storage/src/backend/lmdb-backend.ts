@@ -289,8 +289,9 @@ export class LmdbBackend implements Backend {
     };
   }
 
-  lendFile(): LentFile {
-    return this.#store.lendFile();
+  lendFile(): LentFile | null {
+    // Overlapping loans would delay a defragmentation or a snapshot indefinitely.
+    return this.#store.isRenamePending ? null : this.#store.lendFile();
   }
 
   /**

@@ -55,7 +55,7 @@ class Site {
   }
 
   async open(): Promise<void> {
-    const lent = this.backend.lendFile();
+    const lent = this.backend.lendFile()!;
     await this.tell({ open: lent.path });
     await this.tell({ view: true });
     lent.release();
@@ -111,7 +111,7 @@ test("a thread that opens the file after a defragmentation reads the store that 
 test("the store's file keeps its name while it is lent", async (context) => {
   const site = new Site(context);
   await site.put(2, 100);
-  const lent = site.backend.lendFile();
+  const lent = site.backend.lendFile()!;
   let isDone = false;
   const defragmentation = site.backend.defragment().then(() => {
     isDone = true;

@@ -25,6 +25,8 @@ export class OpenLmdbStore {
   records: LmdbRecords;
   readonly #expectedBytes: number | undefined;
   #sizes: StoreSizes | null = null;
+  /** Whether `returned` is waiting. */
+  isRenamePending = false;
   #lentCount = 0;
   /** Who waits to give the name to another file. */
   readonly #afterLending: (() => void)[] = [];
@@ -83,11 +85,13 @@ export class OpenLmdbStore {
 
   /** Resolves when nobody opens the file by its name; true until something else runs. */
   async returned(): Promise<void> {
+    this.isRenamePending = true;
     while (this.#lentCount > 0) {
       await new Promise<void>((resolve) => {
         this.#afterLending.push(resolve);
       });
     }
+    this.isRenamePending = false;
   }
 
   /** Opens another file, which may take the place of this one. */

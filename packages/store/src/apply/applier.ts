@@ -7,7 +7,7 @@
  * changes nothing but, for the three membership setters, memory. After every live entry the marker
  * (index, term) goes into the batch that holds its changes, whether it wrote, failed or was empty.
  *
- * A request that changes or reads very many keys is applied in steps (large-requests.ts), between
+ * A request that changes or reads very many keys is applied in steps, between
  * which the store may be read: its revision exists once all of it is done. Until then no other entry
  * is applied, no batch of the backend ends and no compaction deletes anything.
  *
@@ -19,19 +19,22 @@ import { assert, EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import type { Answer, ApplyOutcome, CompactionRequested } from "../answer.ts";
 import type { Backend } from "../backend-port.ts";
+import { finishSteps } from "../finish-steps.ts";
 import type { Keyspace } from "../keyspace-v2/keyspace.ts";
-import type { RangeReader } from "../kv/range.ts";
-import type { TxnRunner } from "../kv/txn.ts";
+import { deleteRange } from "../kv/delete-range.ts";
+import { joinChunks } from "../kv/join-chunks.ts";
+import { rangeBody } from "../kv/range.ts";
+import { SliceBudget } from "../kv/slice-budget.ts";
+import { PUT_PREVIOUS, txnBody } from "../kv/txn.ts";
 import { EntryParser, parsePut } from "../log-entry/entry-parser.ts";
 import { AuthField, RequestField } from "../log-entry/request-fields.ts";
 import type { Compactor } from "../mvcc/compactor.ts";
 import { type MvccStore, PutFields } from "../mvcc/mvcc-store.ts";
 import type { AlarmCommands, LeaseCommands, MembershipCommands } from "../seams.ts";
-import { hasLargePart, isLargeDelete } from "../steps/txn-steps.ts";
 import type { AuthLayer } from "./auth-port.ts";
 import { ClusterChanges } from "./cluster-changes.ts";
-import { LargeRequests } from "./large-requests.ts";
 import { LEASE_GRANT_COST_BYTES, putCostOf, type Quota, txnCost } from "./quota.ts";
+import { revokeLargeLease } from "./revoke-lease.ts";
 import { decodeV2Request } from "./v2-request.ts";
 
 /** One committed entry, as raft hands it over. */
@@ -53,8 +56,6 @@ export interface ApplyContext {
 export interface ApplierParts {
   readonly backend: Backend;
   readonly mvcc: MvccStore;
-  readonly ranges: RangeReader;
-  readonly txns: TxnRunner;
   readonly compactor: Compactor;
   readonly leases: LeaseCommands;
   readonly alarms: AlarmCommands;
@@ -66,8 +67,7 @@ export interface ApplierParts {
   readonly persistsLeaseCheckpoints: boolean;
 }
 
-/** PutResponse.prev_kv; LeaseGrantResponse; AlarmResponse. */
-const PUT_PREVIOUS = 0x12;
+/** Tag of AlarmResponse.alarms. */
 const ALARMS = 0x12;
 
 const REPLAYED: ApplyOutcome = {
@@ -106,7 +106,6 @@ export class Applier {
   /** The last request went over the quota although it was carried out. */
   #isOverQuota = false;
   #compaction: CompactionRequested | null = null;
-  readonly #large: LargeRequests;
   /** Set by a request that takes steps. */
   #steps: Generator<void, Answer> | null = null;
   #unfinished: Unfinished | null = null;
@@ -115,7 +114,6 @@ export class Applier {
     this.#parts = parts;
     this.#mvcc = parts.mvcc;
     this.#cluster = new ClusterChanges(parts);
-    this.#large = new LargeRequests(parts);
     this.#consistentIndex = marker.index;
     this.#consistentTerm = marker.term;
     this.#appliedIndex = marker.index;
@@ -314,32 +312,45 @@ export class Applier {
     if (cost > 0 && alarms.hasNoSpace) throw new RequestError("NoSpace");
     if (auth.isEnabled) auth.checkTxn(this.#parser.caller, request);
     this.#isOverQuota = !quota.allows(cost);
-    const begun = hasLargePart(this.#mvcc, request)
-      ? this.#large.txn(request)
-      : this.#large.beginTxn(request);
-    if ("body" in begun) return begun;
-    this.#steps = begun;
-    return null;
+    const budget = this.#writeBudget();
+    return this.#write(txnBody(this.#mvcc, request, { budget, revision: null }));
   }
 
   #applyDelete(request: etcdserverpb.DeleteRangeRequest): Answer | null {
-    const { alarms, auth, txns } = this.#parts;
+    const { alarms, auth } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
     if (auth.isEnabled) auth.checkDeleteRange(this.#parser.caller, request);
-    if (isLargeDelete(this.#mvcc, request)) {
-      this.#steps = this.#large.delete(request);
-      return null;
-    }
+    return this.#write(this.#deleteBody(request));
+  }
+
+  *#deleteBody(request: etcdserverpb.DeleteRangeRequest): Generator<void, Uint8Array> {
+    return yield* joinChunks(yield* deleteRange(this.#mvcc, request, this.#writeBudget()));
+  }
+
+  #writeBudget(): SliceBudget {
+    return new SliceBudget(this.#mvcc, this.#mvcc.readSizes.chunkBytes);
+  }
+
+  /** Runs the first slice of a write. Returns null and sets `#steps` if there are more. */
+  #write(steps: Generator<void, Uint8Array>): Answer | null {
     this.#mvcc.beginWrite();
-    const body = txns.delete(request);
+    const first = steps.next();
+    if (first.done === true) return { revision: this.#mvcc.endWrite(), body: first.value };
+    this.#steps = this.#finishWrite(steps);
+    return null;
+  }
+
+  *#finishWrite(steps: Generator<void, Uint8Array>): Generator<void, Answer> {
+    yield;
+    const body = yield* steps;
     return { revision: this.#mvcc.endWrite(), body };
   }
 
   #applyRange(request: etcdserverpb.RangeRequest): Answer {
-    const { alarms, auth, ranges } = this.#parts;
+    const { alarms, auth } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
     if (auth.isEnabled) auth.checkRange(this.#parser.caller, request);
-    return this.#answer(ranges.read(request));
+    return this.#answer(rangeBody(this.#mvcc, request, finishSteps));
   }
 
   #applyCompaction(request: etcdserverpb.CompactionRequest): Answer {
@@ -373,7 +384,7 @@ export class Applier {
     const mvcc = this.#mvcc;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
     if (leases.keysCount(request.ID) > mvcc.readSizes.smallKeys) {
-      this.#steps = this.#large.revoke(request.ID, this.#parser.caller);
+      this.#steps = revokeLargeLease(this.#parts, request.ID, this.#parser.caller);
       return null;
     }
     if (auth.isEnabled) auth.checkLeaseRevoke(this.#parser.caller, request.ID);
@@ -381,7 +392,9 @@ export class Applier {
     mvcc.beginWrite();
     for (const key of keys) {
       const bytes = latin1ToBytes(key);
-      mvcc.deleteKey(bytes, 0, bytes.length, 0);
+      const id = mvcc.index.find(bytes, 0, bytes.length);
+      mvcc.counters.deletesTotal++;
+      if (id >= 0 && mvcc.index.isLive(id)) mvcc.delete(id, 0);
     }
     mvcc.endWrite();
     leases.remove(request.ID);

@@ -4,18 +4,19 @@ import { bytesToLatin1, SeededRandom } from "@kvorum/base";
 import { etcdserverpb, type Init } from "@kvorum/proto";
 import type { ApplyOutcome } from "../answer.ts";
 import { finishSteps as finish } from "../finish-steps.ts";
+import { readPinned } from "../testing/pinned-body.ts";
 import { bytes, decodedTxn, rangeRequest, StoreHarness } from "../testing/store-harness.ts";
 import type { WatchBatch } from "../watch/watcher.ts";
 
 type Request = Init<etcdserverpb.InternalRaftRequest>;
 
 const SEED = 4711;
-const TINY = { smallKeys: 2, smallBytes: 60, sliceKeys: 4, smallCountKeys: 3, pieceBytes: 60 };
+const TINY = { smallKeys: 2, smallBytes: 60, sliceKeys: 4, smallCountKeys: 3, chunkBytes: 60 };
 const ALL = { rangeEnd: "\0" };
 
 /** A store that applies large requests in one go, and one that stops wherever it can. */
 class Twins {
-  readonly whole = new StoreHarness({ readSizes: { smallRecords: Number.POSITIVE_INFINITY } });
+  readonly whole = new StoreHarness();
   readonly sliced = new StoreHarness({ readSizes: TINY });
   #index = 0;
 
@@ -227,7 +228,7 @@ test("a transaction that reads very many keys reads one revision, whatever is wr
   const { store } = twins.sliced;
   const expected = twins.whole.store.txnReadOnly(request);
   const { txnsTotal } = store.counters;
-  const steps = store.largeTxnReadOnly(request);
+  const steps = readPinned(store, request);
   for (let i = 0; ; i++) {
     const step = steps.next();
     if (step.done === true) {
@@ -238,8 +239,8 @@ test("a transaction that reads very many keys reads one revision, whatever is wr
     twins.put(`k${i % 9}`, "new");
     twins.put(`k${i}new`, "new");
   }
-  assert.equal(store.isLargeTxn(request), true);
-  assert.equal(store.isLargeTxn(decodedTxn({ success: [] })), false);
+  assert.equal(store.smallTxnReadOnly(request), null);
+  assert.notEqual(store.smallTxnReadOnly(decodedTxn({ success: [] })), null);
 });
 
 test("few records that may be long together are answered in steps", () => {
@@ -264,20 +265,14 @@ test("few records that may be long together are answered in steps", () => {
   const put = { requestPut: { key: bytes("other"), value: bytes("v") } };
   const gets = ["k1", "k2", "k3"].map((key) => ({ requestRange: { key: bytes(key) } }));
   const read = { success: [{ requestRange: range }] };
-  assert.equal(store.isLargeTxn(decodedTxn(read)), true);
-  assert.equal(store.isLargeTxn(decodedTxn({ failure: gets })), true);
-  assert.equal(
-    store.isLargeTxn(decodedTxn({ success: gets.slice(0, 2), failure: gets.slice(1) })),
-    false,
-  );
-  assert.equal(
-    store.isLargeTxn(decodedTxn({ success: [{ requestRange: { ...range, limit: 1 } }] })),
-    false,
-  );
-  assert.equal(
-    store.isLargeTxn(decodedTxn({ success: [{ requestRange: { ...range, keysOnly: true } }] })),
-    false,
-  );
+  const isLarge = (txn: Init<etcdserverpb.TxnRequest>): boolean =>
+    store.smallTxnReadOnly(decodedTxn(txn)) === null;
+  const neverHolds = [{ key: bytes("k1"), version: 99n }];
+  assert.equal(isLarge(read), true);
+  assert.equal(isLarge({ compare: neverHolds, failure: gets }), true);
+  assert.equal(isLarge({ success: gets.slice(0, 1), failure: gets }), false);
+  assert.equal(isLarge({ success: [{ requestRange: { ...range, limit: 1 } }] }), false);
+  assert.equal(isLarge({ success: [{ requestRange: { ...range, keysOnly: true } }] }), false);
   assert.ok(pausesOf({ txn: { success: [put, { requestRange: range }] } }) >= 4);
   assert.ok(pausesOf({ txn: { success: [put, ...gets] } }) >= 3);
   assert.ok(pausesOf({ deleteRange: { ...range, prevKv: true } }) >= 4);
@@ -350,7 +345,7 @@ test("a short range behind very many deleted keys is found in few steps", () => 
   h.delete("k", "l");
   for (let i = 0; i < 5; i++) h.put(`kz${i}`, "v");
   const range = { key: bytes("k"), rangeEnd: bytes("l"), limit: 4 };
-  const steps = h.store.largeTxnReadOnly(decodedTxn({ success: [{ requestRange: range }] }));
+  const steps = readPinned(h.store, decodedTxn({ success: [{ requestRange: range }] }));
   assert.ok([...steps].length <= 8);
 });
 
@@ -365,7 +360,7 @@ test("a compaction does not fail a transaction that reads the revision before it
   });
   const { store } = twins.sliced;
   const expected = twins.whole.store.txnReadOnly(request);
-  const steps = store.largeTxnReadOnly(request);
+  const steps = readPinned(store, request);
   assert.notEqual(steps.next().done, true);
   twins.put("k3", "new");
   twins.apply({ compaction: { revision: store.revision } });

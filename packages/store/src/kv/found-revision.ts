@@ -1,24 +1,39 @@
 /**
- * What filters and orders ask of a key at a revision. The index knows create_revision and version
- * of a key's newest revision; of older ones they stand in the record.
+ * The fields of one key at one revision. The index holds them for a key's newest revision; for
+ * older revisions they are read from the record. One instance is reused for all keys of a request.
  */
 
-import { etcdserverpb } from "@kvorum/proto";
-import type { MvccStore } from "../mvcc/mvcc-store.ts";
-import { RecordReader } from "../mvcc/record.ts";
+import { EMPTY_BYTES } from "@kvorum/base";
+import type { KeyIndex } from "../mvcc/key-index.ts";
+import { type MvccStore, type RecordSource, requireRecord } from "../mvcc/mvcc-store.ts";
+import { RecordFields, RecordReader } from "../mvcc/record.ts";
+import type { RangePlan, RevisionFilter } from "./range-plan.ts";
+import type { SliceBudget } from "./slice-budget.ts";
 
-type RangeRequest = etcdserverpb.RangeRequest;
-const { SortTarget } = etcdserverpb;
+/** Tag of RangeResponse.kvs. */
+export const KVS = 0x12;
+
+// Scratch space, valid only until the next call on any instance.
+const reader = new RecordReader();
+const fields = new RecordFields();
+let keyBuffer = new Uint8Array(256);
 
 export class FoundRevision {
   id = 0;
   main = 0;
   sub = 0;
-  readonly #mvcc: MvccStore;
-  readonly #record: RecordReader = new RecordReader();
+  /** Where records are read: the backend, or a view of it after the store was replaced. */
+  source: RecordSource;
+  readonly mvcc: MvccStore;
+  /** Charged for every record that is read or written. */
+  readonly budget: SliceBudget;
+  readonly #index: KeyIndex;
 
-  constructor(mvcc: MvccStore) {
-    this.#mvcc = mvcc;
+  constructor(mvcc: MvccStore, budget: SliceBudget) {
+    this.mvcc = mvcc;
+    this.budget = budget;
+    this.source = mvcc.backend;
+    this.#index = mvcc.index;
   }
 
   set(id: number, main: number, sub: number): this {
@@ -28,40 +43,95 @@ export class FoundRevision {
     return this;
   }
 
-  get isNewest(): boolean {
-    const { index } = this.#mvcc;
-    return index.modRevision(this.id) === this.main && index.modSub(this.id) === this.sub;
+  /** Points at the revision of the key that the index has just found. */
+  setFound(id: number): this {
+    return this.set(id, this.#index.foundMain, this.#index.foundSub);
   }
 
   get createRevision(): number {
-    if (this.isNewest) return this.#mvcc.index.createRevision(this.id);
-    return this.record().createRevision;
+    return this.#isNewest ? this.#index.createRevision(this.id) : this.#parse().createRevision;
   }
 
   get version(): number {
-    return this.isNewest ? this.#mvcc.index.version(this.id) : this.record().version;
+    return this.#isNewest ? this.#index.version(this.id) : this.#parse().version;
   }
 
-  /** Its record, valid until the next call on the backend. */
-  record(): RecordReader {
-    this.#record.read(this.#mvcc.recordAt(this.main, this.sub));
-    return this.#record;
+  get lease(): bigint {
+    return this.#isNewest ? this.#index.lease(this.id) : this.#parse().lease;
   }
 
-  /** Do the filters of the request let it through? */
-  passes(request: RangeRequest): boolean {
+  /** A view that is valid until the next call on the backend. */
+  get value(): Uint8Array {
+    const { bytes, valueStart, valueEnd } = this.#parse();
+    return valueStart === valueEnd ? EMPTY_BYTES : bytes.subarray(valueStart, valueEnd);
+  }
+
+  passes(filter: RevisionFilter): boolean {
     const { main } = this;
-    if (request.maxModRevision !== 0 && main > request.maxModRevision) return false;
-    if (request.minModRevision !== 0 && main < request.minModRevision) return false;
-    if (request.maxCreateRevision === 0 && request.minCreateRevision === 0) return true;
+    if (filter.maxModRevision !== 0 && main > filter.maxModRevision) return false;
+    if (filter.minModRevision !== 0 && main < filter.minModRevision) return false;
+    if (filter.maxCreateRevision === 0 && filter.minCreateRevision === 0) return true;
     const create = this.createRevision;
-    if (request.maxCreateRevision !== 0 && create > request.maxCreateRevision) return false;
-    return request.minCreateRevision === 0 || create >= request.minCreateRevision;
+    if (filter.maxCreateRevision !== 0 && create > filter.maxCreateRevision) return false;
+    return filter.minCreateRevision === 0 || create >= filter.minCreateRevision;
   }
 
-  /** What MOD, CREATE and VERSION sort by. */
-  sortNumber(target: number): number {
-    if (target === SortTarget.MOD) return this.main;
-    return target === SortTarget.CREATE ? this.createRevision : this.version;
+  /** Appends the key to the store's writer as an element of RangeResponse.kvs. */
+  write({ isKeysOnly, keepsLease }: RangePlan): void {
+    const { writer } = this.mvcc;
+    if (!isKeysOnly) {
+      writer.field(KVS, this.#record());
+      return;
+    }
+    if (this.#isNewest) this.#fillFromIndex();
+    else this.#fillFromRecord();
+    fields.modRevision = this.main;
+    if (!keepsLease) fields.leaseLow = fields.leaseHigh = 0;
+    writer.record(KVS, fields);
+  }
+
+  #fillFromIndex(): void {
+    const index = this.#index;
+    const { id } = this;
+    const length = index.keyBytesCount(id);
+    if (keyBuffer.length < length) keyBuffer = new Uint8Array(length * 2);
+    index.copyKey(id, keyBuffer, 0);
+    fields.keyBytes = keyBuffer;
+    fields.keyStart = 0;
+    fields.keyEnd = length;
+    fields.createRevision = index.createRevision(id);
+    fields.version = index.version(id);
+    fields.leaseLow = index.leaseLow(id);
+    fields.leaseHigh = index.leaseHigh(id);
+    this.budget.visits--;
+    this.budget.bytes -= length;
+  }
+
+  #fillFromRecord(): void {
+    const record = this.#parse();
+    fields.keyBytes = record.bytes;
+    fields.keyStart = record.keyStart;
+    fields.keyEnd = record.keyEnd;
+    fields.createRevision = record.createRevision;
+    fields.version = record.version;
+    fields.leaseLow = record.leaseLow;
+    fields.leaseHigh = record.leaseHigh;
+  }
+
+  get #isNewest(): boolean {
+    const index = this.#index;
+    return index.modRevision(this.id) === this.main && index.modSub(this.id) === this.sub;
+  }
+
+  #parse(): RecordReader {
+    reader.read(this.#record());
+    return reader;
+  }
+
+  #record(): Uint8Array {
+    const record = requireRecord(this.source, this.main, this.sub);
+    this.budget.records--;
+    this.budget.bytes -= record.length;
+    return record;
   }
 }

@@ -3,6 +3,7 @@ import { test } from "node:test";
 import { concatBytes, SeededRandom } from "@kvorum/base";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { failsWith, type RangeInit, rangeRequest, StoreHarness } from "../testing/store-harness.ts";
+import { checkRangeStream } from "./range-plan.ts";
 import type { RangeChunk, RangeStream } from "./range-stream.ts";
 
 const { SortOrder, SortTarget } = etcdserverpb;
@@ -67,13 +68,6 @@ for (const keysCount of [0, 1, 9, 10, 11, 3000]) {
   });
 }
 
-test("next() makes the same chunks in one go", () => {
-  const h = filled(100);
-  const source = stream(h, "k", { rangeEnd: "l" });
-  for (const chunk of chunks(h, "k", { rangeEnd: "l" })) assert.deepEqual(source.next(), chunk);
-  assert.equal(source.next(), null);
-});
-
 test("RangeStream starts with ten keys, then grows and shrinks with the encoded size", () => {
   const h = filled(0);
   const big = "x".repeat(3000);
@@ -89,7 +83,7 @@ test("RangeStream starts with ten keys, then grows and shrinks with the encoded 
 test("RangeStream in slices is what range() answers, whatever happens between them", () => {
   const seed = 11;
   const random = new SeededRandom(seed);
-  const h = new StoreHarness({ readSizes: { sliceKeys: 12, pieceBytes: 100 } });
+  const h = new StoreHarness({ readSizes: { sliceKeys: 12, chunkBytes: 100 } });
   const change = (): void => {
     const key = `k${random.below(400)}`;
     if (random.below(3) === 0) h.delete(key);
@@ -174,18 +168,17 @@ test("RangeStream ends with an error when its revision is compacted in between",
   assert.throws(() => nextChunk(source), failsWith("Compacted"));
 });
 
-test("RangeStream refuses orders and filters, but not an order by key", () => {
-  const h = filled(3);
-  const descending = { rangeEnd: "l", sortOrder: SortOrder.DESCEND };
-  const byMod = { rangeEnd: "l", sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.MOD };
-  assert.throws(() => stream(h, "k", descending), failsWith("RangeStreamOrder"));
-  assert.throws(() => stream(h, "k", byMod), failsWith("RangeStreamOrder"));
+test("checkRangeStream rejects explicit orders other than by key, and filters", () => {
+  const check = (init: RangeInit) => () => checkRangeStream(rangeRequest("k", init));
+  assert.throws(check({ sortOrder: SortOrder.DESCEND }), failsWith("RangeStreamOrder"));
   assert.throws(
-    () => stream(h, "k", { rangeEnd: "l", minModRevision: 1 }),
-    failsWith("RangeStreamFilter"),
+    check({ sortOrder: SortOrder.ASCEND, sortTarget: SortTarget.MOD }),
+    failsWith("RangeStreamOrder"),
   );
-  assert.equal(chunks(h, "k", { rangeEnd: "l", sortOrder: SortOrder.ASCEND }).length, 1);
-  assert.equal(chunks(h, "k", { rangeEnd: "l", sortTarget: SortTarget.MOD }).length, 1);
+  assert.throws(check({ minModRevision: 1 }), failsWith("RangeStreamFilter"));
+  assert.doesNotThrow(check({ sortTarget: SortTarget.MOD }));
+  assert.doesNotThrow(check({ sortOrder: SortOrder.ASCEND }));
+  assert.equal(chunks(filled(3), "k", { rangeEnd: "l", sortOrder: SortOrder.ASCEND }).length, 1);
 });
 
 test("RangeStream refuses a future revision at its first chunk", () => {

@@ -1,98 +1,71 @@
 /**
- * A range in chunks, at one revision, without holding more than a chunk (docs/spec/api.md 3.3). Each
- * chunk is made in slices, between which the store goes on; from one chunk to the next the stream
- * remembers only where it is.
+ * A range in key order, as a sequence of chunks at one revision (docs/spec/api.md 3.3). Between
+ * chunks the stream keeps only the key to resume from, so a slow client holds nothing in the store.
  */
 
-import { concatBytes } from "@kvorum/base";
-import { etcdserverpb, RequestError } from "@kvorum/proto";
-import { finishSteps } from "../finish-steps.ts";
-import type { KeyRange } from "../mvcc/key-index.ts";
-import { keyBehind, requestedRange } from "../mvcc/key-range.ts";
+import { assert, concatBytes } from "@kvorum/base";
+import type { etcdserverpb } from "@kvorum/proto";
 import { STREAM_CHUNK_BYTES, STREAM_FIRST_CHUNK_KEYS } from "../mvcc/limits.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
-import { hasDefaultOrder, hasFilter, type RangeReader } from "./range.ts";
+import { FoundRevision } from "./found-revision.ts";
+import { collectOutput, countKeys, scanKeys } from "./key-scan.ts";
+import { rangeTrailer } from "./range.ts";
+import { planRange, type RangePlan } from "./range-plan.ts";
+import { SliceBudget } from "./slice-budget.ts";
 
-/** One chunk: a RangeResponse without header. */
+/** One chunk: a RangeResponse without its header. */
 export interface RangeChunk {
-  /** For the header of the last chunk; 0 for the others, which carry none. */
+  /** The header revision of the last chunk; 0 for the others, which have no header. */
   readonly revision: number;
   readonly body: Uint8Array;
 }
 
-/** Read anew for each chunk: a snapshot of the leader may replace them between two. */
-export interface RangeStreamParts {
-  readonly mvcc: MvccStore;
-  readonly ranges: RangeReader;
-}
-
-/** What one chunk is read from. */
-interface View {
-  readonly mvcc: MvccStore;
-  readonly revision: number;
-  readonly headerRevision: number;
-}
-
 export class RangeStream {
-  readonly #parts: RangeStreamParts;
-  readonly #request: etcdserverpb.RangeRequest;
-  /** Chunks have about as much. */
+  readonly #currentMvcc: () => MvccStore;
+  readonly #plan: RangePlan;
+  /** The target size of a chunk. */
   readonly #chunkBytes: number;
-  readonly #end: Uint8Array | null;
-  #start: Uint8Array;
-  /** 0 until the first chunk is made. */
-  #revision = 0;
-  #headerRevision = 0;
   #chunkKeys = STREAM_FIRST_CHUNK_KEYS;
+  /** The next key to send; null after the last chunk. */
+  #start: Uint8Array | null;
+  /** As requested, until the first chunk fixes it. */
+  #revision: number;
+  /** 0 until the first chunk is complete. */
+  #headerRevision = 0;
   #sentCount = 0;
-  #isDone = false;
 
   /**
-   * `checkRange` must have passed; the request's bytes are kept.
-   * @throws RequestError RangeStreamOrder, RangeStreamFilter.
+   * `checkRange` and `checkRangeStream` must have passed. Refers to the request.
+   * @param currentMvcc - called for each slice, because a snapshot may replace the store.
    */
   constructor(
-    parts: RangeStreamParts,
+    currentMvcc: () => MvccStore,
     request: etcdserverpb.RangeRequest,
     options: { maxRequestBytes: number },
   ) {
-    if (!hasDefaultOrder(request)) throw new RequestError("RangeStreamOrder");
-    if (hasFilter(request)) throw new RequestError("RangeStreamFilter");
-    this.#parts = parts;
-    // Without an order the target has no meaning here: chunks come in key order.
-    this.#request = { ...request, sortTarget: etcdserverpb.SortTarget.KEY };
+    this.#currentMvcc = currentMvcc;
+    this.#plan = planRange(request);
+    assert(this.#plan.sort === null, "a sorted range cannot be resumed from a key");
     this.#chunkBytes = Math.min(options.maxRequestBytes, STREAM_CHUNK_BYTES);
-    const range = requestedRange(request.key, request.rangeEnd);
-    this.#start = range.start;
-    this.#end = range.end;
-  }
-
-  /** The next chunk, or null behind the last. @throws RequestError FutureRev, Compacted. */
-  next(): RangeChunk | null {
-    return finishSteps(this.nextInSlices());
+    this.#start = this.#plan.range.start;
+    this.#revision = request.revision;
   }
 
   /**
-   * The same, while the store goes on. A chunk that is given up half-way is made anew by the next
-   * call.
+   * Returns the next chunk, or null after the last. If the generator is abandoned, the next call
+   * starts the same chunk again. @throws RequestError FutureRev, Compacted.
    */
   *nextInSlices(): Generator<void, RangeChunk | null> {
-    while (!this.#isDone) {
-      const { mvcc } = this.#parts;
-      const isFirst = this.#revision === 0;
-      const view: View = {
-        mvcc,
-        revision: mvcc.resolveRevision(isFirst ? this.#request.revision : this.#revision),
-        headerRevision: isFirst ? mvcc.revision : this.#headerRevision,
-      };
+    while (this.#start !== null) {
+      const mvcc = this.#currentMvcc();
+      const steps = this.#readChunk(mvcc, this.#start);
       const release = mvcc.holdRevisions();
       try {
-        const isChunked = !this.#request.countOnly && this.#request.rangeEnd.length > 0;
-        const chunk = yield* isChunked ? this.#readChunk(view) : this.#readWhole(view);
-        if (chunk === null) continue;
-        this.#revision = view.revision;
-        this.#headerRevision = view.headerRevision;
-        return chunk;
+        while (mvcc === this.#currentMvcc()) {
+          const step = steps.next();
+          if (step.done === true) return step.value;
+          yield;
+        }
       } finally {
         release();
       }
@@ -100,86 +73,46 @@ export class RangeStream {
     return null;
   }
 
-  /** A single key, or a count; null where the store was replaced meanwhile. */
-  *#readWhole(view: View): Generator<void, RangeChunk | null> {
-    const { ranges } = this.#parts;
-    let body: Uint8Array;
-    if (this.#request.rangeEnd.length === 0) body = ranges.read(this.#request);
-    else {
-      view.mvcc.counters.rangesTotal++;
-      const count = yield* this.#countFrom(this.#start, view);
-      if (this.#isOutdated(view)) return null;
-      body = ranges.finish(count, false);
-    }
-    this.#isDone = true;
-    return { revision: view.headerRevision, body };
-  }
-
-  /** Null where the store was replaced meanwhile. */
-  *#readChunk(view: View): Generator<void, RangeChunk | null> {
-    const { ranges } = this.#parts;
-    const { counters, index, readSizes, stepKeys, writer } = view.mvcc;
-    counters.rangesTotal++;
-    const request = this.#request;
-    const unsent = request.limit > 0 ? request.limit - this.#sentCount : Number.POSITIVE_INFINITY;
-    const keysLimit = Math.min(this.#chunkKeys, unsent);
-    const ids = new Int32Array(stepKeys);
-    const parts: Uint8Array[] = [];
-    let bytes = 0;
+  /** Changes the state of the stream only after its last yield. */
+  *#readChunk(mvcc: MvccStore, start: Uint8Array): Generator<void, RangeChunk> {
+    const plan = this.#plan;
+    const { index, writer } = mvcc;
+    const { end } = plan.range;
+    const revision = mvcc.resolveRevision(this.#revision);
+    const headerRevision = this.#headerRevision || mvcc.revision;
+    const budget = new SliceBudget(mvcc);
+    const found = new FoundRevision(mvcc, budget);
+    const unsent = plan.isCountOnly ? 0 : plan.limit - this.#sentCount;
+    const maxKeys = Math.min(this.#chunkKeys, unsent);
     let count = 0;
-    let start = this.#start;
-    /** The first key that the chunk has no room for; null where the range ends before. */
+    let bytes = 0;
     let next: Uint8Array | null = null;
-    for (;;) {
-      const rest: KeyRange = { start, end: this.#end };
-      const taken = index.cursor(rest).take(ids);
-      index.touch(ids, taken);
-      let i = 0;
-      for (; i < taken && next === null && writer.position < readSizes.pieceBytes; i++) {
-        const id = ids[i]!;
-        if (!index.findAt(id, view.revision)) continue;
-        if (count < keysLimit && bytes + writer.position <= 2 * this.#chunkBytes) {
-          ranges.writeKey(request, id, index.foundMain, index.foundSub);
-          count++;
-        } else next = index.keyBytes(id);
+    mvcc.counters.rangesTotal++;
+    const scan = scanKeys(index, { start, end }, revision, budget, (id) => {
+      if (count === maxKeys || bytes > 2 * this.#chunkBytes) {
+        next = index.keyBytes(id);
+        return false;
       }
-      // The writer is everybody's, so nothing may stay in it over a yield.
-      if (writer.position > 0) {
-        const part = writer.finish();
-        parts.push(part);
-        bytes += part.length;
-      }
-      if (next !== null || (i === taken && taken < ids.length)) break;
-      start = keyBehind(index.keyBytes(ids[i - 1]!));
-      yield;
-      if (this.#isOutdated(view)) return null;
+      const before = writer.position;
+      found.setFound(id).write(plan);
+      bytes += writer.position - before;
+      count++;
+      return true;
+    });
+    const parts = yield* collectOutput(scan, writer);
+    const isLast = next === null || count === unsent;
+    if (isLast) {
+      const rest =
+        next === null ? 0 : yield* countKeys(index, { start: next, end }, revision, budget);
+      const hasMore = rest > 0 && !plan.isCountOnly;
+      parts.push(rangeTrailer(writer, this.#sentCount + count + rest, hasMore));
     }
-    if (next !== null && count < unsent) {
-      this.#start = next;
-      this.#sentCount += count;
-      this.#adaptChunk(bytes);
-      return { revision: 0, body: concatBytes(parts) };
-    }
-    const remaining = next === null ? 0 : yield* this.#countFrom(next, view);
-    if (this.#isOutdated(view)) return null;
-    parts.push(ranges.finish(this.#sentCount + count + remaining, next !== null));
-    this.#isDone = true;
-    return { revision: view.headerRevision, body: concatBytes(parts) };
-  }
-
-  #isOutdated({ mvcc }: View): boolean {
-    return this.#parts.mvcc !== mvcc;
-  }
-
-  #countFrom(start: Uint8Array, { mvcc, revision }: View): Generator<void, number> {
-    const range = { start, end: this.#end };
-    return mvcc.index.countInSlices(range, revision, mvcc.readSizes.sliceKeys);
-  }
-
-  #adaptChunk(encodedBytes: number): void {
-    if (encodedBytes < this.#chunkBytes / 2) this.#chunkKeys *= 2;
-    else if (encodedBytes > this.#chunkBytes * 2) {
-      this.#chunkKeys = Math.max(1, Math.floor(this.#chunkKeys / 2));
-    }
+    this.#start = isLast ? null : next;
+    this.#revision = revision;
+    this.#headerRevision = headerRevision;
+    this.#sentCount += count;
+    if (bytes < this.#chunkBytes / 2) this.#chunkKeys *= 2;
+    else if (bytes > this.#chunkBytes * 2) this.#chunkKeys = Math.max(1, this.#chunkKeys >> 1);
+    return { revision: isLast ? headerRevision : 0, body: concatBytes(parts) };
   }
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { bytes, failsWith, rangeRequest, StoreHarness, text } from "../testing/store-harness.ts";
-import { checkRange } from "./range.ts";
+import { checkRange } from "./range-plan.ts";
 
 const { SortOrder, SortTarget } = etcdserverpb;
 const ALL = { rangeEnd: "\0" };

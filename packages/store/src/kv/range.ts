@@ -1,332 +1,188 @@
 /**
- * Range: from a decoded request to the body of its answer (docs/spec/api.md 3.2).
- *
- * The pipeline is fetch, filter, sort, truncate, strip, in etcd's order, quirks included: a limit
- * without filters and without an explicit order fetches only limit + 1 keys, and sorts those. The
- * plain case (no filter, key order) never leaves packed arrays: records go from the backend
- * straight into the answer's buffer.
+ * Executes a Range at a fixed revision in two phases: `select` finds the keys in the index, and
+ * `write` splices their stored records into the response. Both are time-sliced.
  */
 
-import { compareBytes } from "@kvorum/base";
-import { etcdserverpb, int64Size, RequestError } from "@kvorum/proto";
-import type { KeyRange } from "../mvcc/key-index.ts";
-import { requestedRange } from "../mvcc/key-range.ts";
+import { EMPTY_BYTES } from "@kvorum/base";
+import { type etcdserverpb, int64Size } from "@kvorum/proto";
+import type { AnswerWriter } from "../mvcc/answer-writer.ts";
+import { keyAfter } from "../mvcc/key-range.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
-import { RecordFields } from "../mvcc/record.ts";
 import { copyBytes, writeCounter } from "../mvcc/varint.ts";
-import type { ReadSizes } from "../read-limits.ts";
-import { FoundRevision } from "./found-revision.ts";
-
-type RangeRequest = etcdserverpb.RangeRequest;
-const { SortOrder, SortTarget } = etcdserverpb;
+import { FoundRevision, KVS } from "./found-revision.ts";
+import { joinChunks } from "./join-chunks.ts";
+import { countKeys, scanKeys } from "./key-scan.ts";
+import { hasFilter, planRange, type RangePlan } from "./range-plan.ts";
+import { sortSelection } from "./range-sort.ts";
+import { Selection } from "./selection.ts";
+import { SliceBudget } from "./slice-budget.ts";
 
 /** Tags of RangeResponse. */
-const KVS = 0x12;
 const MORE = 0x18;
 const COUNT = 0x20;
 
-/** The checks that need no state. @throws RequestError EmptyKey, InvalidSortOption. */
-export function checkRange(request: RangeRequest): void {
-  if (request.key.length === 0) throw new RequestError("EmptyKey");
-  if (
-    request.sortOrder < 0 ||
-    request.sortOrder > SortOrder.DESCEND ||
-    request.sortTarget < 0 ||
-    request.sortTarget > SortTarget.VALUE
-  ) {
-    throw new RequestError("InvalidSortOption");
-  }
-}
-
-/** Records from which the length of an answer is estimated. */
+/** The length of a response is estimated from this many records. */
 const SAMPLE_RECORDS = 32;
 
-export class RangeReader {
-  readonly #mvcc: MvccStore;
-  readonly #fields: RecordFields = new RecordFields();
-  readonly #found: FoundRevision;
-  /** Room for a key on its way from the index into an answer. */
-  #keyBytes: Uint8Array = new Uint8Array(256);
+export class RangeScan {
+  readonly plan: RangePlan;
+  readonly revision: number;
+  /** An upper bound on the rows that `select` fetches, unless keys are added first. */
+  readonly expectedRows: number;
+  rows: Selection;
+  /** The fields that follow the records in the response; null until `select` has finished. */
+  trailer: Uint8Array | null = null;
+  protected readonly found: FoundRevision;
 
-  constructor(mvcc: MvccStore) {
-    this.#mvcc = mvcc;
-    this.#found = new FoundRevision(mvcc);
+  /** `checkRange` must have passed. Refers to the request. */
+  constructor(found: FoundRevision, request: etcdserverpb.RangeRequest, revision: number) {
+    this.found = found;
+    this.plan = planRange(request);
+    this.revision = revision;
+    this.expectedRows = expectedRows(found.mvcc, this.plan);
+    this.rows = new Selection(Math.min(this.expectedRows, found.mvcc.readSizes.smallKeys + 1));
   }
 
-  /**
-   * The body of the answer, without header. `checkRange` must have passed.
-   * @throws RequestError FutureRev, Compacted.
-   */
-  read(request: RangeRequest): Uint8Array {
-    return this.#read(request, false)!;
+  /** The rows that are known to be in the response. In key order, this grows during `select`. */
+  get finalRows(): number {
+    if (this.trailer === null && this.plan.sort !== null) return 0;
+    return Math.min(this.rows.length, this.plan.limit);
   }
 
-  /** The same, or null where it would take longer than a few milliseconds. */
-  readSmall(request: RangeRequest): Uint8Array | null {
-    return this.#read(request, true);
-  }
-
-  #read(request: RangeRequest, isBounded: boolean): Uint8Array | null {
-    const revision = this.#mvcc.resolveRevision(request.revision);
-    if (request.rangeEnd.length === 0) return this.readKey(request, revision);
-    this.#mvcc.counters.rangesTotal++;
-    const range = requestedRange(request.key, request.rangeEnd);
-    return this.#readRange(request, range, revision, isBounded);
-  }
-
-  /**
-   * The body of the answer for a single key at `revision`, whatever the request says. A compaction may
-   * have passed it, as long as somebody has held the revisions since before.
-   */
-  readKey(request: RangeRequest, revision: number): Uint8Array {
-    const mvcc = this.#mvcc;
-    mvcc.counters.rangesTotal++;
-    const index = mvcc.index;
-    const id = index.find(request.key, 0, request.key.length);
-    const exists = id >= 0 && index.findAt(id, revision);
-    if (!exists) return this.finish(0, false);
-    if (request.countOnly) return this.finish(1, false);
-    if (hasFilter(request)) {
-      const found = new FoundKeys();
-      found.add(id, index.foundMain, index.foundSub);
-      return this.#selectAndWrite(request, found, 1, Number.POSITIVE_INFINITY)!;
-    }
-    if (request.keysOnly) {
-      this.#writeStripped(id, index.foundMain, index.foundSub, keepsLease(request));
-      return this.finish(1, false);
-    }
-    // The hot path of a plain get: one array, cut from the slab, written once.
-    const record = mvcc.recordAt(index.foundMain, index.foundSub);
-    const length = record.length;
-    const slab = mvcc.slab;
-    const size = 3 + int64Size(length) + length;
-    slab.reserve(size);
-    const bytes = slab.bytes;
-    const start = slab.offset;
-    bytes[start] = KVS;
-    let position = writeCounter(bytes, start + 1, length);
-    position = copyBytes(bytes, position, record, 0, length);
-    bytes[position] = COUNT;
-    bytes[position + 1] = 1;
-    return bytes.subarray(start, start + size);
-  }
-
-  #readRange(
-    request: RangeRequest,
-    range: KeyRange,
-    revision: number,
-    isBounded: boolean,
-  ): Uint8Array | null {
-    const { index, readSizes, writer } = this.#mvcc;
-    const maxKeys = isBounded ? keysBound(request, readSizes) : Number.POSITIVE_INFINITY;
-    const maxCounted = isBounded ? readSizes.smallCountKeys : Number.POSITIVE_INFINITY;
-    if (request.countOnly) {
-      const count = index.countSome(range, revision, maxCounted);
-      return index.countedTo === null ? this.finish(count, false) : null;
-    }
-    const limit = Math.max(0, request.limit);
-    const isPlain = !hasFilter(request) && hasKeyOrder(request);
-    const fetchLimit =
-      limit === 0 || hasFilter(request) || !hasDefaultOrder(request) ? 0 : limit + 1;
-    const found = new FoundKeys();
-    const cursor = index.cursor(range);
-    let visits = 0;
-    for (let id = cursor.next(); id >= 0; id = cursor.next()) {
-      // There may be any number of deleted keys in front of the first.
-      if (++visits > maxCounted) return null;
-      if (!index.findAt(id, revision)) continue;
-      found.add(id, index.foundMain, index.foundSub);
-      if (found.count === fetchLimit) break;
-      if (found.count > maxKeys) return null;
-    }
-    let { count } = found;
-    if (fetchLimit !== 0 && count === fetchLimit) {
-      count = index.countSome(range, revision, maxCounted);
-      if (index.countedTo !== null) return null;
-    }
-    const maxBytes = isBounded ? readSizes.smallBytes : Number.POSITIVE_INFINITY;
-    if (!isPlain) return this.#selectAndWrite(request, found, count, maxBytes);
-    const isMore = limit !== 0 && found.count > limit;
-    const end = isMore ? limit : found.count;
-    for (let i = 0; i < end; i++) {
-      this.#writeFound(request, found, i);
-      if (writer.position > maxBytes) return this.#giveUp();
-      if (isBounded && i + 1 === SAMPLE_RECORDS) {
-        // What is read of an answer that turns out large is read in vain.
-        const expectedBytes = Math.ceil((writer.position / SAMPLE_RECORDS) * end);
-        if (expectedBytes > maxBytes) return this.#giveUp();
-        writer.reserve(expectedBytes);
-      }
-    }
-    return this.finish(count, isMore);
-  }
-
-  /** Filters, sorts and truncates what was fetched, and writes what is left. */
-  #selectAndWrite(
-    request: RangeRequest,
-    found: FoundKeys,
-    count: number,
-    maxBytes: number,
-  ): Uint8Array | null {
-    let selected: number[] = [];
-    const filters = hasFilter(request);
-    for (let i = 0; i < found.count; i++) {
-      if (!filters || this.#at(found, i).passes(request)) selected.push(i);
-    }
-    if (!hasKeyOrder(request)) selected = this.#sorted(request, found, selected);
-    const limit = Math.max(0, request.limit);
-    const isMore = limit !== 0 && selected.length > limit;
-    const end = isMore ? limit : selected.length;
-    for (let i = 0; i < end; i++) {
-      this.#writeFound(request, found, selected[i]!);
-      if (this.#mvcc.writer.position > maxBytes) return this.#giveUp();
-    }
-    return this.finish(count, isMore);
-  }
-
-  #giveUp(): null {
-    this.#mvcc.writer.reset();
-    return null;
-  }
-
-  /** The selection in the order asked for; equal ones stay in key order. */
-  #sorted(request: RangeRequest, found: FoundKeys, selected: number[]): number[] {
-    const isDescending = request.sortOrder === SortOrder.DESCEND;
-    if (request.sortTarget === SortTarget.KEY) return isDescending ? selected.reverse() : selected;
-    if (request.sortTarget === SortTarget.VALUE) {
-      const values: Uint8Array[] = [];
-      for (const i of selected) {
-        const { bytes, valueStart, valueEnd } = this.#at(found, i).record();
-        values[i] = bytes.slice(valueStart, valueEnd);
-      }
-      return selected.sort((a, b) => {
-        const order = compareBytes(values[a]!, values[b]!);
-        return isDescending ? -order : order;
+  *select(): Generator<void, void> {
+    const { found, plan, revision, rows } = this;
+    const { filter, fetchLimit, limit, range } = plan;
+    const { budget, mvcc } = found;
+    const { index } = mvcc;
+    const { smallKeys } = mvcc.readSizes;
+    let count = 0;
+    let uncounted = plan.isCountOnly ? range.start : null;
+    if (!plan.isCountOnly) {
+      yield* scanKeys(index, range, revision, budget, (id) => {
+        count++;
+        if (filter !== null && !found.setFound(id).passes(filter)) return true;
+        // The records will not fit into the first slice, so do not start reading them.
+        if (rows.length === smallKeys) {
+          budget.exhaust();
+          rows.reserve(this.expectedRows);
+        }
+        rows.add(id, index.foundMain, index.foundSub);
+        if (rows.length < fetchLimit) return true;
+        uncounted = keyAfter(index.keyBytes(id));
+        return false;
       });
     }
-    const numbers = new Float64Array(found.count);
-    for (const i of selected) numbers[i] = this.#at(found, i).sortNumber(request.sortTarget);
-    return selected.sort((a, b) =>
-      isDescending ? numbers[b]! - numbers[a]! : numbers[a]! - numbers[b]!,
-    );
-  }
-
-  #at(found: FoundKeys, i: number): FoundRevision {
-    return this.#found.set(found.ids[i]!, found.mains[i]!, found.subs[i]!);
-  }
-
-  #writeFound(request: RangeRequest, found: FoundKeys, i: number): void {
-    this.writeKey(request, found.ids[i]!, found.mains[i]!, found.subs[i]!);
-  }
-
-  /** Appends one key at a revision to the answer that is being built. */
-  writeKey(request: RangeRequest, id: number, main: number, sub: number): void {
-    if (request.keysOnly) this.#writeStripped(id, main, sub, keepsLease(request));
-    else this.#mvcc.writer.field(KVS, this.#mvcc.recordAt(main, sub));
-  }
-
-  /** A record without value: from the index alone where it knows enough. */
-  #writeStripped(id: number, main: number, sub: number, hasLease: boolean): void {
-    const mvcc = this.#mvcc;
-    const index = mvcc.index;
-    const fields = this.#fields;
-    fields.modRevision = main;
-    fields.leaseLow = fields.leaseHigh = 0;
-    const found = this.#found.set(id, main, sub);
-    if (found.isNewest) {
-      const length = index.keyBytesCount(id);
-      if (this.#keyBytes.length < length) this.#keyBytes = new Uint8Array(length * 2);
-      index.copyKey(id, this.#keyBytes, 0);
-      fields.keyBytes = this.#keyBytes;
-      fields.keyStart = 0;
-      fields.keyEnd = length;
-      fields.createRevision = index.createRevision(id);
-      fields.version = index.version(id);
-      if (hasLease) {
-        fields.leaseLow = index.leaseLow(id);
-        fields.leaseHigh = index.leaseHigh(id);
-      }
-    } else {
-      const record = found.record();
-      fields.keyBytes = record.bytes;
-      fields.keyStart = record.keyStart;
-      fields.keyEnd = record.keyEnd;
-      fields.createRevision = record.createRevision;
-      fields.version = record.version;
-      if (hasLease) {
-        fields.leaseLow = record.leaseLow;
-        fields.leaseHigh = record.leaseHigh;
-      }
+    if (uncounted !== null) {
+      count += yield* countKeys(index, { start: uncounted, end: range.end }, revision, budget);
     }
-    mvcc.writer.record(KVS, fields);
+    if (plan.sort !== null) this.rows = yield* sortSelection(rows, plan.sort, limit, found);
+    this.trailer = rangeTrailer(mvcc.writer, count, rows.length > limit);
   }
 
-  /** Ends the answer that is being built. */
-  finish(count: number, isMore: boolean): Uint8Array {
-    const writer = this.#mvcc.writer;
-    writer.bool(MORE, isMore);
-    writer.counter(COUNT, count);
-    return writer.finish();
+  /**
+   * Appends the records from row `start` on to the store's writer until the budget is spent.
+   * Returns the next row.
+   */
+  write(start: number): number {
+    const { budget, mvcc } = this.found;
+    const { writer } = mvcc;
+    const end = this.finalRows;
+    let row = start;
+    do {
+      this.writeRow(row++);
+      const written = row - start;
+      if (written !== 1 && written !== SAMPLE_RECORDS) continue;
+      const recordBytes = Math.ceil(writer.position / written);
+      const remainingBytes = recordBytes * (end - row);
+      // A caller that wants only small responses discards this output, so keep it short.
+      if (row === SAMPLE_RECORDS && remainingBytes > budget.bytes) budget.exhaust();
+      else if (!budget.isSpent)
+        writer.reserve(Math.min(remainingBytes, budget.bytes + recordBytes));
+    } while (row < end && !budget.isSpent);
+    return row;
   }
-}
 
-/** Keys that a range found, with the revision to read of each, in key order. */
-export class FoundKeys {
-  count = 0;
-  ids: Int32Array = new Int32Array(16);
-  mains: Float64Array = new Float64Array(16);
-  subs: Int32Array = new Int32Array(16);
-
-  add(id: number, main: number, sub: number): void {
-    if (this.count === this.ids.length) this.#grow();
-    this.ids[this.count] = id;
-    this.mains[this.count] = main;
-    this.subs[this.count] = sub;
-    this.count++;
-  }
-
-  #grow(): void {
-    const capacity = this.count * 4;
-    const ids = new Int32Array(capacity);
-    ids.set(this.ids);
-    this.ids = ids;
-    const mains = new Float64Array(capacity);
-    mains.set(this.mains);
-    this.mains = mains;
-    const subs = new Int32Array(capacity);
-    subs.set(this.subs);
-    this.subs = subs;
+  protected writeRow(row: number): void {
+    this.rows.load(row, this.found).write(this.plan);
   }
 }
 
-/** Keys that a small range may find. Sorting by value copies all values before it writes any. */
-function keysBound(request: RangeRequest, { smallKeys }: ReadSizes): number {
-  return request.sortTarget === SortTarget.VALUE ? smallKeys / 16 : smallKeys;
+export function expectedRows({ index }: MvccStore, plan: RangePlan): number {
+  return plan.isCountOnly ? 0 : index.entriesIn(plan.range, plan.fetchLimit);
 }
 
-export function hasFilter(request: RangeRequest): boolean {
-  return (
-    request.maxModRevision !== 0 ||
-    request.minModRevision !== 0 ||
-    request.maxCreateRevision !== 0 ||
-    request.minCreateRevision !== 0
-  );
+/**
+ * Returns the response body of a standalone Range.
+ * @param run - runs the steps of anything but a plain Get; it may return null to give up.
+ * @throws RequestError FutureRev, Compacted.
+ */
+export function rangeBody<Result extends Uint8Array | null>(
+  mvcc: MvccStore,
+  request: etcdserverpb.RangeRequest,
+  run: (steps: Generator<void, Uint8Array>) => Result,
+): Uint8Array | Result {
+  const revision = mvcc.resolveRevision(request.revision);
+  mvcc.counters.rangesTotal++;
+  return readKey(mvcc, request, revision) ?? run(joinedRange(mvcc, request, revision));
 }
 
-/** The orders for which etcd limits the fetch: NONE with any target, or KEY ascending. */
-export function hasDefaultOrder(request: RangeRequest): boolean {
-  return (
-    request.sortOrder === SortOrder.NONE ||
-    (request.sortTarget === SortTarget.KEY && request.sortOrder === SortOrder.ASCEND)
-  );
+function* joinedRange(
+  mvcc: MvccStore,
+  request: etcdserverpb.RangeRequest,
+  revision: number,
+): Generator<void, Uint8Array> {
+  const budget = new SliceBudget(mvcc, mvcc.readSizes.smallBytes);
+  return yield* joinChunks(yield* readRange(mvcc, request, revision, budget));
 }
 
-/** The result is wanted in the order in which it is fetched. */
-export function hasKeyOrder(request: RangeRequest): boolean {
-  return request.sortTarget === SortTarget.KEY && request.sortOrder !== SortOrder.DESCEND;
+/** Returns the body of the response in chunks. The caller keeps `revision` from being compacted. */
+export function* readRange(
+  mvcc: MvccStore,
+  request: etcdserverpb.RangeRequest,
+  revision: number,
+  budget: SliceBudget,
+): Generator<void, Uint8Array[]> {
+  const scan = new RangeScan(new FoundRevision(mvcc, budget), request, revision);
+  const { writer } = mvcc;
+  yield* scan.select();
+  const chunks: Uint8Array[] = [];
+  for (let row = 0; row < scan.finalRows; ) {
+    row = scan.write(row);
+    if (!budget.isSpent) break;
+    chunks.push(writer.finish());
+    yield budget.renew();
+  }
+  writer.raw(scan.trailer!);
+  chunks.push(writer.finish());
+  return chunks;
 }
 
-/** A keys_only answer comes from the index, which drops the lease, unless values were fetched. */
-export function keepsLease(request: RangeRequest): boolean {
-  return request.sortTarget === SortTarget.VALUE;
+/** The fast path for a plain Get: the response body, or null if the request is anything else. */
+export function readKey(
+  mvcc: MvccStore,
+  request: etcdserverpb.RangeRequest,
+  revision: number,
+): Uint8Array | null {
+  if (request.rangeEnd.length > 0 || request.keysOnly || hasFilter(request)) return null;
+  const { index, slab } = mvcc;
+  const id = index.find(request.key, 0, request.key.length);
+  if (id < 0 || !index.findAt(id, revision)) return EMPTY_BYTES;
+  if (request.countOnly) return rangeTrailer(mvcc.writer, 1, false);
+  const record = mvcc.recordAt(index.foundMain, index.foundSub);
+  const { length } = record;
+  const size = 3 + int64Size(length) + length;
+  slab.reserve(size);
+  const { bytes, offset } = slab;
+  bytes[offset] = KVS;
+  const end = copyBytes(bytes, writeCounter(bytes, offset + 1, length), record, 0, length);
+  bytes[end] = COUNT;
+  bytes[end + 1] = 1;
+  return bytes.subarray(offset, offset + size);
+}
+
+/** Encodes the `more` and `count` fields of a RangeResponse. The writer must be empty. */
+export function rangeTrailer(writer: AnswerWriter, count: number, hasMore: boolean): Uint8Array {
+  writer.bool(MORE, hasMore);
+  writer.counter(COUNT, count);
+  return writer.finish();
 }

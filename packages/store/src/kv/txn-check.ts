@@ -10,7 +10,7 @@ import { bytesToLatin1 } from "@kvorum/base";
 import { type etcdserverpb, RequestError } from "@kvorum/proto";
 import { type Interval, IntervalList } from "../mvcc/interval-list.ts";
 import { isOpenEnd } from "../mvcc/key-range.ts";
-import { checkRange } from "./range.ts";
+import { checkRange } from "./range-plan.ts";
 
 type TxnRequest = etcdserverpb.TxnRequest;
 type RequestOp = etcdserverpb.RequestOp;

@@ -36,6 +36,12 @@ export class AnswerWriter {
     this.#position = copyBytes(bytes, position, content, 0, length);
   }
 
+  /** Bytes that are already encoded. */
+  raw(content: Uint8Array): void {
+    this.reserve(content.length);
+    this.#position = copyBytes(this.#bytes, this.#position, content, 0, content.length);
+  }
+
   /** A record made of fields, as a length-delimited field. */
   record(tag: number, fields: RecordFields): void {
     const size = recordSize(fields);

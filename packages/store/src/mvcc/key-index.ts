@@ -76,6 +76,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
   foundSub = 0;
   /** Where the last `countSome` ended early; null where it reached the end of its range. */
   countedTo: Uint8Array | null = null;
+  /** The keys that the last `countSome` had to inspect individually. */
+  countVisits = 0;
   /** Of no meaning; it keeps `touch` from being optimized away. */
   touched = 0;
 
@@ -220,10 +222,17 @@ export class KeyIndex implements KeyMover, KeyFacts {
    * once, where whoever then works on one after the other would wait for each.
    */
   touch(ids: Int32Array, count: number): void {
-    // In 32 bits: with a larger number in its field V8 would drop all code that it has made for the index.
+    this.touchRows(ids, count);
+    let mix = 0;
+    for (let i = 0; i < count; i++) mix ^= this.#arena.length(this.addressOf(ids[i]!));
+    this.touched = mix;
+  }
+
+  /** Like `touch`, for callers that do not read the bytes of the keys. */
+  touchRows(ids: Int32Array, count: number): void {
+    // Stay within 32 bits: a larger number in the field would deoptimize all code that uses the index.
     let mix = 0;
     for (let i = 0; i < count; i++) mix ^= this.#word(ids[i]!, ADDRESS);
-    for (let i = 0; i < count; i++) mix ^= this.#arena.length(this.addressOf(ids[i]!));
     this.touched = mix;
   }
 
@@ -319,16 +328,16 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return new KeyCursor(order);
   }
 
-  /** Does the range hold more keys than this, deleted ones included? */
-  hasMoreKeys(range: KeyRange, maxKeys: number): boolean {
+  /** The number of keys in the range, including deleted keys, but at most `max`. */
+  entriesIn(range: KeyRange, max: number): number {
     const order = this.#order;
     order.seekRange(range.start, range.end);
     const { endLeaf, endSlot } = order;
     let count = -order.slot;
-    for (let position = order.leafPosition; position <= endLeaf && count <= maxKeys; position++) {
+    for (let position = order.leafPosition; position <= endLeaf && count < max; position++) {
       count += position === endLeaf ? endSlot : order.leaves[position]!.count;
     }
-    return count > maxKeys;
+    return Math.max(0, Math.min(count, max));
   }
 
   /** Keys of the range that exist at `revision` (at most the newest one). Cost: see KeyOrder. */
@@ -345,9 +354,9 @@ export class KeyIndex implements KeyMover, KeyFacts {
     order.seekRange(range.start, range.end);
     const { endLeaf, endSlot } = order;
     let count = 0;
-    let visits = 0;
     let slot = order.slot;
     this.countedTo = null;
+    this.countVisits = 0;
     for (let position = order.leafPosition; position <= endLeaf; position++, slot = 0) {
       const leaf = order.leaves[position]!;
       const end = position === endLeaf ? endSlot : leaf.count;
@@ -355,26 +364,14 @@ export class KeyIndex implements KeyMover, KeyFacts {
         count += leaf.liveCount;
         continue;
       }
-      if (visits >= maxVisits && slot < end) {
+      if (this.countVisits >= maxVisits && slot < end) {
         this.countedTo = this.keyBytes(leaf.columns[slot]!);
         return count;
       }
-      visits += end - slot;
+      this.countVisits += Math.max(0, end - slot);
       for (; slot < end; slot++) if (this.findAt(leaf.columns[slot]!, revision)) count++;
     }
     return count;
-  }
-
-  /** The same as `count`, in slices of `sliceVisits`. No revision that it reads may be compacted. */
-  *countInSlices(range: KeyRange, revision: number, sliceVisits: number): Generator<void, number> {
-    let { start } = range;
-    let count = 0;
-    for (;;) {
-      count += this.countSome({ start, end: range.end }, revision, sliceVisits);
-      if (this.countedTo === null) return count;
-      start = this.countedTo;
-      yield;
-    }
   }
 
   // Change -----------------------------------------------------------------------------------

@@ -26,7 +26,7 @@ import { AnswerWriter } from "./answer-writer.ts";
 import { ByteSlab } from "./byte-slab.ts";
 import { EventBuffer } from "./event-buffer.ts";
 import { HistoryRecord } from "./history-record.ts";
-import { KeyIndex, type KeyRange } from "./key-index.ts";
+import { KeyIndex } from "./key-index.ts";
 import { RecordFields, RecordReader, writeRecord } from "./record.ts";
 import { encodeRevisionKey } from "./revision-key.ts";
 
@@ -67,6 +67,18 @@ export class MvccCounters {
   get operationsTotal(): number {
     return this.rangesTotal + this.putsTotal + this.deletesTotal;
   }
+}
+
+export type RecordSource = Pick<Backend, "getRevision">;
+
+/** Reads a record that the index refers to. @throws CorruptionError if it is missing. */
+export function requireRecord(source: RecordSource, main: number, sub: number): Uint8Array {
+  const record = source.getRevision(main, sub);
+  if (record !== undefined) return record;
+  throw new CorruptionError(`revision ${main}.${sub} is in the index but has no record`, {
+    file: "bucket key",
+    offset: -1,
+  });
 }
 
 export class MvccStore implements HistoryReader {
@@ -134,23 +146,18 @@ export class MvccStore implements HistoryReader {
   }
 
   /**
-   * Keeps what can be read now from being deleted, in the index and in the backend, until the
-   * returned function is called. Only compactions that come later wait for that, so that there can
-   * always be somebody who reads.
+   * Delays the deletions of compactions above `compactRevision` until the returned function is
+   * called. Earlier compactions proceed, so overlapping readers cannot starve the compactor.
    */
-  holdRevisions(): () => void {
-    return this.#hold(this.#compactRevision);
+  holdRevisions(compactRevision: number = this.#compactRevision): () => void {
+    const hold = { compactRevision };
+    this.#holds.add(hold);
+    return () => this.#holds.delete(hold);
   }
 
   /** The same, and no compaction deletes anything at all: the index keeps its keys. */
   holdIndex(): () => void {
-    return this.#hold(Number.NEGATIVE_INFINITY);
-  }
-
-  #hold(compactRevision: number): () => void {
-    const hold = { compactRevision };
-    this.#holds.add(hold);
-    return () => this.#holds.delete(hold);
+    return this.holdRevisions(Number.NEGATIVE_INFINITY);
   }
 
   /** Does a compaction at this revision have to wait? */
@@ -216,11 +223,6 @@ export class MvccStore implements HistoryReader {
     this.#sub = this.#pausedSub;
     this.#operationsBefore += this.counters.operationsTotal;
     this.#pausedRevision = 0;
-  }
-
-  /** The index has changes of a revision that does not exist yet. */
-  get isPaused(): boolean {
-    return this.#pausedRevision !== 0;
   }
 
   /** Closes a write that failed before its first change. */
@@ -318,56 +320,9 @@ export class MvccStore implements HistoryReader {
     this.#events.add(bytes, record.createRevision);
   }
 
-  /**
-   * Deletes the live keys of the range in ascending order; returns how many. If `previousTag` is
-   * not 0, appends the previous records to `writer` under it.
-   */
-  deleteRange(range: KeyRange, previousTag: number): number {
-    this.#countDelete(previousTag);
-    const cursor = this.index.cursor(range);
-    let deleted = 0;
-    for (let id = cursor.next(); id >= 0; id = cursor.next()) {
-      if (!this.index.isLive(id)) continue;
-      this.#deleteKey(id, previousTag);
-      deleted++;
-    }
-    return deleted;
-  }
-
-  /** The same in steps, between which the write may be paused. */
-  *deleteInSteps(range: KeyRange, previousTag: number): Generator<void, number> {
-    this.#countDelete(previousTag);
-    const { index } = this;
-    const ids = new Int32Array(this.stepKeys);
-    // No key is added or removed before the write ends.
-    const cursor = index.cursor(range);
-    let deleted = 0;
-    for (;;) {
-      const count = cursor.take(ids);
-      index.touch(ids, count);
-      for (let i = 0; i < count; i++) {
-        if (!index.isLive(ids[i]!)) continue;
-        this.#deleteKey(ids[i]!, previousTag);
-        deleted++;
-        if (this.writer.position >= this.readSizes.pieceBytes) yield;
-      }
-      if (count < ids.length) return deleted;
-      yield;
-    }
-  }
-
   /** Changes or records of one step of a long operation: about a millisecond. */
   get stepKeys(): number {
     return Math.max(1, this.readSizes.sliceKeys >> 2);
-  }
-
-  /** Deletes one key if it exists; returns how many were deleted. */
-  deleteKey(bytes: Uint8Array, start: number, end: number, previousTag: number): number {
-    this.#countDelete(previousTag);
-    const id = this.index.find(bytes, start, end);
-    if (id < 0 || !this.index.isLive(id)) return 0;
-    this.#deleteKey(id, previousTag);
-    return 1;
   }
 
   /**
@@ -376,18 +331,17 @@ export class MvccStore implements HistoryReader {
    */
   deleteLeased(key: string): void {
     const bytes = latin1ToBytes(key);
-    this.#countDelete(0);
+    this.counters.deletesTotal++;
     const id = this.index.find(bytes, 0, bytes.length);
     assert(id >= 0 && this.index.isLive(id), "a lease has a key that does not exist");
     this.#writeTombstone(id);
   }
 
-  #countDelete(previousTag: number): void {
-    this.counters.deletesTotal++;
-    if (previousTag !== 0) this.counters.rangesTotal++;
-  }
-
-  #deleteKey(id: number, previousTag: number): void {
+  /**
+   * Deletes a live key. If `previousTag` is not 0, appends its record to `writer` with that tag. The
+   * caller counts the operation.
+   */
+  delete(id: number, previousTag: number): void {
     const index = this.index;
     if (previousTag !== 0) {
       this.writer.field(previousTag, this.recordAt(index.modRevision(id), index.modSub(id)));
@@ -424,12 +378,7 @@ export class MvccStore implements HistoryReader {
    * @throws CorruptionError where it is missing.
    */
   recordAt(main: number, sub: number): Uint8Array {
-    const record = this.backend.getRevision(main, sub);
-    if (record !== undefined) return record;
-    throw new CorruptionError(`revision ${main}.${sub} is in the index but has no record`, {
-      file: "bucket key",
-      offset: -1,
-    });
+    return requireRecord(this.backend, main, sub);
   }
 
   /** The revision at which a request with this `revision` field reads. @throws RequestError. */

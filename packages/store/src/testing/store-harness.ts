@@ -8,7 +8,7 @@ import { etcdserverpb, type Init, type mvccpb, raftpb } from "@kvorum/proto";
 import type { ApplyOutcome } from "../answer.ts";
 import type { Backend } from "../backend-port.ts";
 import { finishSteps as finish } from "../finish-steps.ts";
-import { checkRange } from "../kv/range.ts";
+import { checkRange } from "../kv/range-plan.ts";
 import { checkTxn } from "../kv/txn-check.ts";
 import { Store, type StoreOptions } from "../store.ts";
 import { MemoryBackend } from "./memory-backend.ts";

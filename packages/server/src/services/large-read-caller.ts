@@ -1,0 +1,36 @@
+/** Connects a gRPC call to a read that outlives its handler. */
+
+import type { StreamCall, UnaryCall } from "@kvorum/http2";
+import type { ChunkedCall, LargeReadCaller } from "@kvorum/member";
+import { RequestError } from "@kvorum/proto";
+import type { ServedMember } from "./served-member.ts";
+import { failCall } from "./unary.ts";
+
+/**
+ * The caller's permissions must just have been checked.
+ * @param output - receives the response; for a unary call, the call itself.
+ */
+export function largeReadCaller(
+  member: ServedMember,
+  call: UnaryCall | StreamCall,
+  output: ChunkedCall,
+  ended?: (isSuccess: boolean) => void,
+): LargeReadCaller {
+  const { auth } = member.store;
+  const { revision: authRevision } = auth;
+  const isAuthenticated = member.callers.of(call) !== null;
+  return {
+    call: output,
+    header: (revision) => member.headers.field(revision, member.appliedTerm),
+    checkAgain: () => {
+      // The permission may have been revoked since it was checked.
+      if (isAuthenticated && auth.revision !== authRevision) {
+        throw new RequestError("AuthOldRevision");
+      }
+    },
+    ended: (error) => {
+      if (error !== null) failCall(member, call, error);
+      ended?.(error === null);
+    },
+  };
+}

@@ -1,0 +1,52 @@
+/** Executes a DeleteRange in the open write (docs/spec/api.md 3.5). */
+
+import { type etcdserverpb, int64Size } from "@kvorum/proto";
+import { requestedRange } from "../mvcc/key-range.ts";
+import type { MvccStore } from "../mvcc/mvcc-store.ts";
+import { writeCounter } from "../mvcc/varint.ts";
+import { collectOutput, scanKeys } from "./key-scan.ts";
+import type { SliceBudget } from "./slice-budget.ts";
+
+/** Tags of DeleteRangeResponse. */
+const DELETED = 0x10;
+const PREVIOUS = 0x1a;
+
+/** Returns the body of the response in chunks. The write may be paused at any yield. */
+export function* deleteRange(
+  mvcc: MvccStore,
+  { key, rangeEnd, prevKv }: etcdserverpb.DeleteRangeRequest,
+  budget: SliceBudget,
+): Generator<void, Uint8Array[]> {
+  const { index, writer } = mvcc;
+  let deleted = 0;
+  const deleteKey = (id: number): boolean => {
+    const before = writer.position;
+    mvcc.delete(id, prevKv ? PREVIOUS : 0);
+    budget.records--;
+    budget.bytes -= writer.position - before;
+    deleted++;
+    return true;
+  };
+  mvcc.counters.deletesTotal++;
+  if (prevKv) mvcc.counters.rangesTotal++;
+  let previous: Uint8Array[];
+  if (rangeEnd.length === 0) {
+    const id = index.find(key, 0, key.length);
+    if (id >= 0 && index.isLive(id)) deleteKey(id);
+    previous = [writer.finish()];
+  } else {
+    const scan = scanKeys(
+      index,
+      requestedRange(key, rangeEnd),
+      mvcc.readRevision,
+      budget,
+      deleteKey,
+    );
+    previous = yield* collectOutput(scan, writer);
+  }
+  if (deleted === 0) return [];
+  const field = new Uint8Array(1 + int64Size(deleted));
+  field[0] = DELETED;
+  writeCounter(field, 1, deleted);
+  return [field, ...previous];
+}

@@ -1,0 +1,88 @@
+/**
+ * Resumable scans of the key index at a fixed revision. Between slices a scan keeps only the key to
+ * resume from, so the store may be written. The caller must keep the revision from being compacted.
+ */
+
+import type { AnswerWriter } from "../mvcc/answer-writer.ts";
+import type { KeyIndex, KeyRange } from "../mvcc/key-index.ts";
+import { keyAfter } from "../mvcc/key-range.ts";
+import type { SliceBudget } from "./slice-budget.ts";
+
+/** Key numbers that are prefetched together. Shared, because no scan keeps them across a yield. */
+const ids = new Int32Array(32);
+
+/**
+ * Calls `visit` in key order for each key that exists at `revision`, until it returns false. During
+ * the call, `index.foundMain` and `index.foundSub` identify the key's record. `visit` must not add
+ * keys or start another scan.
+ */
+export function* scanKeys(
+  index: KeyIndex,
+  range: KeyRange,
+  revision: number,
+  budget: SliceBudget,
+  visit: (id: number) => boolean,
+): Generator<void, void> {
+  let start = scanSlice(index, range, revision, budget, visit);
+  while (start !== null) {
+    yield budget.renew();
+    start = scanSlice(index, { start, end: range.end }, revision, budget, visit);
+  }
+}
+
+/** Returns the key to resume from, or null if the scan is complete. */
+function scanSlice(
+  index: KeyIndex,
+  range: KeyRange,
+  revision: number,
+  budget: SliceBudget,
+  visit: (id: number) => boolean,
+): Uint8Array | null {
+  const cursor = index.cursor(range);
+  for (;;) {
+    const count = cursor.take(ids);
+    index.touchRows(ids, count);
+    for (let i = 0; i < count; i++) {
+      const id = ids[i]!;
+      budget.visits--;
+      if (index.findAt(id, revision) && !visit(id)) return null;
+      if (budget.isSpent) return keyAfter(index.keyBytes(id));
+    }
+    if (count < ids.length) return null;
+  }
+}
+
+/** Counts the keys that exist at `revision`. */
+export function* countKeys(
+  index: KeyIndex,
+  range: KeyRange,
+  revision: number,
+  budget: SliceBudget,
+): Generator<void, number> {
+  let count = 0;
+  for (let rest = range; ; ) {
+    count += index.countSome(rest, revision, Math.max(1, budget.visits));
+    // Whole leaves are counted, so a count may exceed the budget without having to yield.
+    budget.visits = Math.max(0, budget.visits - index.countVisits);
+    if (index.countedTo === null) return count;
+    rest = { start: index.countedTo, end: range.end };
+    yield budget.renew();
+  }
+}
+
+/**
+ * Runs a scan that appends to the store's shared writer, and returns its output. The writer is
+ * emptied before each yield, because other requests use it between slices.
+ */
+export function* collectOutput(
+  scan: Generator<void, void>,
+  writer: AnswerWriter,
+): Generator<void, Uint8Array[]> {
+  const chunks: Uint8Array[] = [];
+  for (;;) {
+    const { done } = scan.next();
+    if (writer.position > 0) chunks.push(writer.finish());
+    if (done === true) return chunks;
+    yield;
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * etcd's rules for a Range request (docs/spec/api.md 3.2), decided once for every way of executing
+ * it. The pipeline is fetch, filter, sort, truncate, strip.
+ */
+
+import { etcdserverpb, RequestError } from "@kvorum/proto";
+import type { KeyRange } from "../mvcc/key-index.ts";
+import { requestedRange } from "../mvcc/key-range.ts";
+
+type RangeRequest = etcdserverpb.RangeRequest;
+const { SortOrder, SortTarget } = etcdserverpb;
+
+/** Inclusive bounds; 0 means unbounded. */
+export type RevisionFilter = Pick<
+  RangeRequest,
+  "minModRevision" | "maxModRevision" | "minCreateRevision" | "maxCreateRevision"
+>;
+
+export interface RangeSort {
+  /** An etcdserverpb.SortTarget. */
+  readonly target: number;
+  readonly isDescending: boolean;
+}
+
+export interface RangePlan {
+  readonly range: KeyRange;
+  readonly isCountOnly: boolean;
+  readonly filter: RevisionFilter | null;
+  /** Null for ascending key order, which is the order of the scan. */
+  readonly sort: RangeSort | null;
+  /** The scan stops after this many keys have passed the filter. May be Infinity. */
+  readonly fetchLimit: number;
+  /** Keys in the response, applied after the sort. May be Infinity. */
+  readonly limit: number;
+  readonly isKeysOnly: boolean;
+  /** Whether a keys_only response includes leases. */
+  readonly keepsLease: boolean;
+}
+
+/** The checks that need no state. @throws RequestError EmptyKey, InvalidSortOption. */
+export function checkRange(request: RangeRequest): void {
+  if (request.key.length === 0) throw new RequestError("EmptyKey");
+  if (
+    request.sortOrder < 0 ||
+    request.sortOrder > SortOrder.DESCEND ||
+    request.sortTarget < 0 ||
+    request.sortTarget > SortTarget.VALUE
+  ) {
+    throw new RequestError("InvalidSortOption");
+  }
+}
+
+/** The additional checks of RangeStream. @throws RequestError RangeStreamOrder, RangeStreamFilter. */
+export function checkRangeStream(request: RangeRequest): void {
+  if (request.sortOrder !== SortOrder.NONE && isSortedRange(request)) {
+    throw new RequestError("RangeStreamOrder");
+  }
+  if (hasFilter(request)) throw new RequestError("RangeStreamFilter");
+}
+
+/** `checkRange` must have passed. The plan refers to the request. */
+export function planRange(request: RangeRequest): RangePlan {
+  const { sortOrder, sortTarget } = request;
+  const limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
+  const filter = hasFilter(request) ? request : null;
+  const sort = isSortedRange(request)
+    ? { target: sortTarget, isDescending: sortOrder === SortOrder.DESCEND }
+    : null;
+  // Without a filter or an explicit order, etcd fetches limit + 1 keys and sorts only those.
+  const stopsEarly = sort === null || (sortOrder === SortOrder.NONE && filter === null);
+  return {
+    range: requestedRange(request.key, request.rangeEnd),
+    isCountOnly: request.countOnly,
+    filter,
+    sort,
+    fetchLimit: stopsEarly ? limit + 1 : Number.POSITIVE_INFINITY,
+    limit,
+    isKeysOnly: request.keysOnly,
+    // etcd serves keys_only from its index, which has no leases, unless it must sort by value.
+    keepsLease: sortTarget === SortTarget.VALUE,
+  };
+}
+
+/** Whether the response is not in ascending key order. A target without an order sorts ascending. */
+export function isSortedRange({ sortOrder, sortTarget }: RangeRequest): boolean {
+  return sortTarget !== SortTarget.KEY || sortOrder === SortOrder.DESCEND;
+}
+
+export function hasFilter(request: RangeRequest): boolean {
+  return (
+    request.maxModRevision !== 0 ||
+    request.minModRevision !== 0 ||
+    request.maxCreateRevision !== 0 ||
+    request.minCreateRevision !== 0
+  );
+}

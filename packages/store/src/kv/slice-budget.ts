@@ -1,0 +1,47 @@
+/**
+ * The work that a request may still do before it yields. Range, DeleteRange and Txn are generators
+ * that charge their work to a budget and yield when it is spent. A request is small if it finishes
+ * within its first slice.
+ */
+
+import type { MvccStore } from "../mvcc/mvcc-store.ts";
+
+export class SliceBudget {
+  /** Index entries. */
+  visits = 0;
+  /** Records read from or written to the backend. */
+  records = 0;
+  bytes = 0;
+  readonly #mvcc: MvccStore;
+
+  /**
+   * @param firstBytes - if set, the first slice is long enough for a small request that copies up
+   *   to this many bytes.
+   */
+  constructor(mvcc: MvccStore, firstBytes?: number) {
+    this.#mvcc = mvcc;
+    if (firstBytes === undefined) this.renew();
+    else {
+      this.visits = mvcc.readSizes.smallCountKeys;
+      this.records = mvcc.readSizes.smallKeys;
+      this.bytes = firstBytes;
+    }
+  }
+
+  get isSpent(): boolean {
+    return this.visits < 0 || this.records < 0 || this.bytes < 0;
+  }
+
+  /** Ends the current slice early. */
+  exhaust(): void {
+    this.visits = -1;
+  }
+
+  /** Starts the next slice. Used as `yield budget.renew()`. */
+  renew(): void {
+    const { readSizes, stepKeys } = this.#mvcc;
+    this.visits = readSizes.sliceKeys - 1;
+    this.records = stepKeys - 1;
+    this.bytes = readSizes.chunkBytes;
+  }
+}
