@@ -100,8 +100,6 @@ const folderLayers = {
     ...["services", "http", "gateway", "v2", "member", "extensions", "command"],
   ],
 };
-/** Interfaces that import nothing from their package; every folder may import them. */
-const sharedInterfaces = ["member/src/reads/record-readers.ts"];
 /** Only tests may import these. */
 const testOnly = new Set(["testkit", "bench", "sim"]);
 /** A folder that is pure though its package is not. */
@@ -156,7 +154,6 @@ const withoutComments = (text) =>
 
 function checkFolderLayers(source, folders, imports) {
   const layerOf = (file) => {
-    if (sharedInterfaces.some((path) => file.endsWith(path))) return 0;
     const [first, second] = relative(source, file).split(sep);
     return second === undefined ? folders.length : folders.indexOf(first);
   };

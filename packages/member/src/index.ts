@@ -25,6 +25,7 @@ export {
   type MemberWorld,
   SERVER_VERSION,
 } from "./common/member-options.ts";
+export type { FetchRequest, FetchResult, RecordReaders } from "./common/record-readers.ts";
 export { type ExportedDatabase, isExportFile } from "./disk/database-export.ts";
 export { databaseSizeFields } from "./disk/defragmentation.ts";
 export { RequestIds } from "./log/request-ids.ts";
@@ -35,5 +36,4 @@ export type { AppendStatistics, AppendTraffic } from "./peers/append-statistics.
 export { openCommitThread } from "./reads/commit-thread.ts";
 export type { ChunkedCall, LargeReadCaller } from "./reads/large-read.ts";
 export type { LargeReads } from "./reads/large-reads.ts";
-export type { FetchRequest, FetchResult, RecordReaders } from "./reads/record-readers.ts";
 export { threadReaders } from "./reads/thread-readers.ts";

@@ -5,10 +5,10 @@ import type { PeerReceiver, PeerRequests, PeerTransport } from "@kvorum/peer";
 import type { BackendEngine, FileSystem } from "@kvorum/storage";
 import type { PasswordHasher, ReadSizes } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
-import type { RecordReaders } from "../reads/record-readers.ts";
 import type { EntryTimes } from "./entry-times.ts";
 import type { FlowLimits } from "./limits.ts";
 import type { MemberMetrics } from "./member-metrics.ts";
+import type { RecordReaders } from "./record-readers.ts";
 
 export type AutoCompactionPolicy =
   | { readonly mode: "periodic"; readonly windowMs: number }

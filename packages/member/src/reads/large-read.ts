@@ -9,10 +9,10 @@ import { RequestError } from "@kvorum/proto";
 import type { Backend } from "@kvorum/storage";
 import type { PinnedRead, ReadRequest, Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
+import type { RecordReaders } from "../common/record-readers.ts";
 import type { SlicedJobs } from "../upkeep/sliced-jobs.ts";
 import type { ReadBudget, ReadTicket } from "./read-budget.ts";
 import { RecordQueue } from "./record-queue.ts";
-import type { RecordReaders } from "./record-readers.ts";
 
 export interface LargeReadParts {
   readonly store: Store;

@@ -9,6 +9,7 @@
 import type { Backend } from "@kvorum/storage";
 import type { PinnedRange, RecordPosition } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
+import type { Chunk, FetchResult, RecordReaders } from "../common/record-readers.ts";
 import {
   BATCH_CHUNKS,
   BATCH_RECORDS,
@@ -17,7 +18,6 @@ import {
   WINDOW_CHUNKS,
 } from "./limits.ts";
 import type { ReadTicket } from "./read-budget.ts";
-import type { Chunk, FetchResult, RecordReaders } from "./record-readers.ts";
 
 export interface RecordQueueOptions {
   readonly backend: Backend;

@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { CorruptionError } from "@kvorum/base";
 import type { RequestError } from "@kvorum/proto";
 import { MemoryBackend } from "@kvorum/storage";
+import type { RecordReaders } from "../common/record-readers.ts";
 import {
   Call,
   fill,
@@ -25,7 +26,6 @@ import {
   SWEEP_INTERVAL_MS,
   TRIM_AFTER_MS,
 } from "./limits.ts";
-import type { RecordReaders } from "./record-readers.ts";
 
 interface SlowRead {
   readonly call: Call;

@@ -7,6 +7,7 @@ import { availableParallelism, totalmem } from "node:os";
 import { Worker } from "node:worker_threads";
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { Backend, LentFile } from "@kvorum/storage";
+import type { Chunk, FetchRequest, FetchResult, RecordReaders } from "../common/record-readers.ts";
 import {
   READER_THREADS,
   READS_BEFORE_THREAD_RECORDS,
@@ -16,7 +17,6 @@ import {
   THREAD_IDLE_MS,
 } from "./limits.ts";
 import type { FetchedMessage, FromReader, ToReader } from "./reader-messages.ts";
-import type { Chunk, FetchRequest, FetchResult, RecordReaders } from "./record-readers.ts";
 
 /** In a bundle, the thread's file is next to it and has the same extension. */
 const THREAD_FILE = import.meta.url.endsWith(".cjs") ? "./reader-thread.cjs" : "./reader-thread.js";
