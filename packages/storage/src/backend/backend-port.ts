@@ -161,6 +161,6 @@ export interface StoreCopy {
   readonly view: BackendView;
   /** Fewer bytes than `length` only at the end. @throws StorageError */
   read(offset: number, length: number): Uint8Array;
-  /** Until then the store's file may grow, since nothing is overwritten that the copy holds. */
+  /** Until then the store's file may grow. If it grows too much, `read` fails. */
   close(): void;
 }

@@ -133,3 +133,30 @@ test("a replacement behind a defragmentation shows nothing of the store before i
   assert.ok(backend.getRevision(RECORDS - 1, 0));
   await backend.close();
 });
+
+test("a copy of the live file expires if it makes the file grow, but not if the data grows", async () => {
+  const { backend, directory } = open("pinned");
+  const value = new Uint8Array(1 << 20);
+  const write = async (key: (round: number) => string, rounds: number): Promise<void> => {
+    for (let round = 0; round < rounds; round++) {
+      backend.put("auth", utf8ToBytes(key(round)), value);
+      await flushed(backend);
+    }
+  };
+  await fill(backend, "text");
+  const copy = await engine.copies!.open(backend, join(directory, "copy"));
+  copy.view.close();
+  await write((round) => `new ${round}`, 20);
+  assert.equal(copy.read(0, 100).length, 100);
+  await write(() => "overwritten", 15);
+  assert.throws(() => copy.read(0, 100), { name: "StorageError", code: "read-failed" });
+  const { sizeBytes } = backend;
+  await write(() => "overwritten", 15);
+  assert.ok(backend.sizeBytes - sizeBytes < 4 << 20, "pages are reused again");
+  copy.close();
+  const retry = await engine.copies!.open(backend, join(directory, "copy"));
+  assert.ok(fs.existsSync(join(directory, "copy")), "the retry reads a compact copy");
+  retry.view.close();
+  retry.close();
+  await backend.close();
+});

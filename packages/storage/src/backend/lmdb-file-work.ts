@@ -4,10 +4,10 @@
  */
 
 import { assert } from "@kvorum/base";
-import type { StorageError } from "../errors.ts";
+import { StorageError } from "../errors.ts";
 import type { OpenFile } from "../file-system.ts";
 import { hasRoom } from "../free-room.ts";
-import type { BackendView, BuiltStore, StoreCopy } from "./backend-port.ts";
+import type { BuiltStore, StoreCopy } from "./backend-port.ts";
 import { engineFailure, isPageLeak } from "./engine-failure.ts";
 import type { LmdbCommits } from "./lmdb-commits.ts";
 import type { LmdbEngine } from "./lmdb-engine.ts";
@@ -16,6 +16,49 @@ import type { OpenLmdbStore } from "./open-lmdb-store.ts";
 
 /** A file with less in use is not worth sending as it is, where there is room for a compact one. */
 const MIN_SHARE_IN_USE = 0.8;
+
+/** Free space that a copy of the live file may add to it: this share of its size, or the minimum. */
+const PINNED_GROWTH_SHARE = 1 / 4;
+const MIN_PINNED_GROWTH_BYTES = 16 << 20;
+
+/**
+ * Keeps LMDB from reusing pages while the live file is read. The pin expires if that makes the file
+ * grow too much, so a slow receiver cannot fill the disk. The next attempt then gets a compact copy,
+ * which pins nothing.
+ */
+class PagesPin {
+  readonly close: () => void;
+  readonly #path: string;
+  #hasExpired = false;
+
+  constructor(store: OpenLmdbStore) {
+    const { records } = store;
+    const view = store.openView();
+    const start = store.sizes().sizeBytes;
+    const maxGrowth = Math.max(MIN_PINNED_GROWTH_BYTES, start * PINNED_GROWTH_SHARE);
+    const check = (): void => {
+      // After a defragmentation the pinned file no longer grows.
+      if (store.records !== records || store.lifetime.isOver) return;
+      const { sizeBytes, sizeInUseBytes } = store.sizes();
+      if (sizeBytes - start <= maxGrowth || sizeInUseBytes >= sizeBytes * MIN_SHARE_IN_USE) return;
+      this.#hasExpired = true;
+      this.close();
+    };
+    this.#path = store.files.path;
+    this.close = () => {
+      store.commitListeners.delete(check);
+      view.close();
+    };
+    store.commitListeners.add(check);
+  }
+
+  /** @throws StorageError if the pages may have been overwritten. */
+  assertHeld(): void {
+    if (!this.#hasExpired) return;
+    const cause = new Error("the file grew too much while the copy was being read");
+    throw new StorageError("read-failed", { action: "finish copying", path: this.#path, cause });
+  }
+}
 
 export class LmdbFileWork {
   readonly #store: OpenLmdbStore;
@@ -152,10 +195,10 @@ export class LmdbFileWork {
     const isWorthCompacting =
       sizeInUseBytes < sizeBytes * MIN_SHARE_IN_USE &&
       hasRoom(fileSystem, { path, sizeBytes: sizeInUseBytes });
-    let pin: BackendView | null = null;
+    let pin: PagesPin | null = null;
     try {
       const isLive = !isWorthCompacting || !(await this.#tryCopyCompact(path));
-      if (isLive) pin = store.openView();
+      if (isLive) pin = new PagesPin(store);
       const file = fileSystem.open(isLive ? store.files.path : path, "read");
       const content = isLive ? readLmdbFile(file) : file;
       const close = (): void => {
@@ -163,7 +206,10 @@ export class LmdbFileWork {
         file.close();
         if (!isLive) fileSystem.remove(path);
       };
-      const read: StoreCopy["read"] = (offset, length) => content.read(offset, length);
+      const read: StoreCopy["read"] = (offset, length) => {
+        pin?.assertHeld();
+        return content.read(offset, length);
+      };
       return { sizeBytes: content.sizeBytes(), read, view, close };
     } catch (error) {
       view.close();

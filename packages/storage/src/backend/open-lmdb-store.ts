@@ -25,6 +25,8 @@ export class OpenLmdbStore {
   records: LmdbRecords;
   readonly #expectedBytes: number | undefined;
   #sizes: StoreSizes | null = null;
+  /** Called after each commit. */
+  readonly commitListeners: Set<() => void> = new Set();
   /** Whether `returned` is waiting. */
   isRenamePending = false;
   #lentCount = 0;
@@ -65,6 +67,7 @@ export class OpenLmdbStore {
   renew(): void {
     this.records.engine.renewReads();
     this.#sizes = null;
+    for (const listener of this.commitListeners) listener();
   }
 
   /** The file keeps the store's name until it is released. */
