@@ -7,7 +7,7 @@ import { EMPTY_BYTES } from "@kvorum/base";
 import type { KeyIndex } from "../mvcc/key-index.ts";
 import { type MvccStore, type RecordSource, requireRecord } from "../mvcc/mvcc-store.ts";
 import { RecordFields, RecordReader } from "../mvcc/record.ts";
-import type { RangePlan, RevisionFilter } from "./range-plan.ts";
+import type { RevisionFilter } from "./range-plan.ts";
 import type { SliceBudget } from "./slice-budget.ts";
 
 /** Tag of RangeResponse.kvs. */
@@ -77,7 +77,7 @@ export class FoundRevision {
   }
 
   /** Appends the key to the store's writer as an element of RangeResponse.kvs. */
-  write({ isKeysOnly, keepsLease }: RangePlan): void {
+  write(isKeysOnly: boolean, keepsLease: boolean): void {
     const { writer } = this.mvcc;
     if (!isKeysOnly) {
       writer.field(KVS, this.#record());

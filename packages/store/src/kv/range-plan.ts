@@ -76,14 +76,18 @@ export function planRange(request: RangeRequest): RangePlan {
     fetchLimit: stopsEarly ? limit + 1 : Number.POSITIVE_INFINITY,
     limit,
     isKeysOnly: request.keysOnly,
-    // etcd serves keys_only from its index, which has no leases, unless it must sort by value.
-    keepsLease: sortTarget === SortTarget.VALUE,
+    keepsLease: keepsLease(request),
   };
 }
 
 /** Whether the response is not in ascending key order. A target without an order sorts ascending. */
 export function isSortedRange({ sortOrder, sortTarget }: RangeRequest): boolean {
   return sortTarget !== SortTarget.KEY || sortOrder === SortOrder.DESCEND;
+}
+
+/** etcd serves keys_only from its index, which has no leases, unless it must sort by value. */
+export function keepsLease({ sortTarget }: RangeRequest): boolean {
+  return sortTarget === SortTarget.VALUE;
 }
 
 export function hasFilter(request: RangeRequest): boolean {

@@ -94,7 +94,7 @@ export class RangeStream {
         return false;
       }
       const before = writer.position;
-      found.setFound(id).write(plan);
+      found.setFound(id).write(plan.isKeysOnly, plan.keepsLease);
       bytes += writer.position - before;
       count++;
       return true;

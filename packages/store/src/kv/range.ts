@@ -12,7 +12,7 @@ import { copyBytes, writeCounter } from "../mvcc/varint.ts";
 import { FoundRevision, KVS } from "./found-revision.ts";
 import { joinChunks } from "./join-chunks.ts";
 import { countKeys, scanKeys } from "./key-scan.ts";
-import { hasFilter, planRange, type RangePlan } from "./range-plan.ts";
+import { hasFilter, keepsLease, planRange, type RangePlan } from "./range-plan.ts";
 import { sortSelection } from "./range-sort.ts";
 import { Selection } from "./selection.ts";
 import { SliceBudget } from "./slice-budget.ts";
@@ -103,7 +103,7 @@ export class RangeScan {
   }
 
   protected writeRow(row: number): void {
-    this.rows.load(row, this.found).write(this.plan);
+    this.rows.load(row, this.found).write(this.plan.isKeysOnly, this.plan.keepsLease);
   }
 }
 
@@ -157,17 +157,21 @@ export function* readRange(
   return chunks;
 }
 
-/** The fast path for a plain Get: the response body, or null if the request is anything else. */
+/** The fast path for one key without filters. Returns null for any other request. */
 export function readKey(
   mvcc: MvccStore,
   request: etcdserverpb.RangeRequest,
   revision: number,
 ): Uint8Array | null {
-  if (request.rangeEnd.length > 0 || request.keysOnly || hasFilter(request)) return null;
+  if (request.rangeEnd.length > 0 || hasFilter(request)) return null;
   const { index, slab } = mvcc;
   const id = index.find(request.key, 0, request.key.length);
   if (id < 0 || !index.findAt(id, revision)) return EMPTY_BYTES;
   if (request.countOnly) return rangeTrailer(mvcc.writer, 1, false);
+  if (request.keysOnly) {
+    new FoundRevision(mvcc, new SliceBudget(mvcc)).setFound(id).write(true, keepsLease(request));
+    return rangeTrailer(mvcc.writer, 1, false);
+  }
   const record = mvcc.recordAt(index.foundMain, index.foundSub);
   const { length } = record;
   const size = 3 + int64Size(length) + length;
@@ -180,7 +184,7 @@ export function readKey(
   return bytes.subarray(offset, offset + size);
 }
 
-/** Encodes the `more` and `count` fields of a RangeResponse. The writer must be empty. */
+/** Appends the `more` and `count` fields of a RangeResponse, and returns the contents of the writer. */
 export function rangeTrailer(writer: AnswerWriter, count: number, hasMore: boolean): Uint8Array {
   writer.bool(MORE, hasMore);
   writer.counter(COUNT, count);

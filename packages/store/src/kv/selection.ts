@@ -2,45 +2,47 @@
 
 import type { FoundRevision } from "./found-revision.ts";
 
-/** A row is a float64 (main revision) and two int32 (sub revision, key number). */
 export const ROW_BYTES = 16;
 
 export class Selection {
   length = 0;
-  #numbers: Float64Array;
-  #words: Int32Array;
+  #mains: Float64Array;
+  /** The sub revision and the key number of each row. */
+  #pairs: Int32Array;
 
   constructor(capacity: number) {
-    this.#numbers = new Float64Array(2 * Math.max(1, capacity));
-    this.#words = new Int32Array(this.#numbers.buffer);
+    this.#mains = new Float64Array(capacity);
+    this.#pairs = new Int32Array(2 * capacity);
   }
 
   reserve(capacity: number): void {
-    if (2 * capacity <= this.#numbers.length) return;
-    const words = new Int32Array(4 * capacity);
-    words.set(this.#words);
-    this.#words = words;
-    this.#numbers = new Float64Array(words.buffer);
+    if (capacity <= this.#mains.length) return;
+    const mains = new Float64Array(capacity);
+    mains.set(this.#mains);
+    this.#mains = mains;
+    const pairs = new Int32Array(2 * capacity);
+    pairs.set(this.#pairs);
+    this.#pairs = pairs;
   }
 
   add(id: number, main: number, sub: number): void {
     const row = this.length++;
-    if (2 * row === this.#numbers.length) this.reserve(2 * row);
-    this.#numbers[2 * row] = main;
-    this.#words[4 * row + 2] = sub;
-    this.#words[4 * row + 3] = id;
+    if (row === this.#mains.length) this.reserve(2 * row + 1);
+    this.#mains[row] = main;
+    this.#pairs[2 * row] = sub;
+    this.#pairs[2 * row + 1] = id;
   }
 
   main(row: number): number {
-    return this.#numbers[2 * row]!;
+    return this.#mains[row]!;
   }
 
   sub(row: number): number {
-    return this.#words[4 * row + 2]!;
+    return this.#pairs[2 * row]!;
   }
 
   id(row: number): number {
-    return this.#words[4 * row + 3]!;
+    return this.#pairs[2 * row + 1]!;
   }
 
   /** Points `found` at a row. */

@@ -364,6 +364,11 @@ export class KeyIndex implements KeyMover, KeyFacts {
         count += leaf.liveCount;
         continue;
       }
+      if (leaf.newestRevision <= revision && leaf.liveCount === leaf.count) {
+        // Without deleted keys, a part of a leaf needs no visits either.
+        count += Math.max(0, end - slot);
+        continue;
+      }
       if (this.countVisits >= maxVisits && slot < end) {
         this.countedTo = this.keyBytes(leaf.columns[slot]!);
         return count;
