@@ -1,98 +1,197 @@
-/** Users, roles and what roles may do. Ranges are those of the view: its namespace comes in front. */
+/** Users, roles and permissions. */
 
+import { checkArgument, must, type Schema } from "@kvorum/base/options";
 import { auth, type Client } from "@kvorum/client";
 import * as authpb from "@kvorum/proto/authpb";
+import { type AdminCall, adminCall } from "./admin-call.ts";
+import { jsonSafe } from "./json-safe.ts";
 import type { Key, KeyRange, KeySpace } from "./keys.ts";
 import type { CallOptions } from "./options.ts";
+import { callRules, rangeNames } from "./schemas.ts";
 
+/** The operations that a permission allows. */
 export type Access = "read" | "write" | "read and write";
+
+/** One permission of a role, in the form that `grantPermission()` and `revokePermission()` accept. */
+export interface Permission {
+  /** The allowed operations. */
+  readonly access: Access;
+  /** The key or range, relative to the namespace. Keys are strings unless they are not valid UTF-8. */
+  readonly key: Key | KeyRange;
+}
 
 const permissionTypes: Readonly<Record<Access, number>> = {
   read: authpb.PermissionType.READ,
   write: authpb.PermissionType.WRITE,
   "read and write": authpb.PermissionType.READWRITE,
 };
+const ACCESSES = Object.keys(permissionTypes) as readonly Access[];
 
+const permissionSchema: Schema = {
+  options: callRules,
+  mistakes: [[rangeNames, 'pass a range such as { prefix: "p/" } instead of the key']],
+};
+
+const addUserSchema: Schema = {
+  options: callRules,
+  mistakes: [
+    [["role", "roles"], "call grantRole() afterwards"],
+    [["noPassword"], "pass null as the password"],
+  ],
+};
+
+/** Manages users, roles and permissions; see `Etcd.auth`. Keys are relative to the client's namespace. */
 export class Accounts {
-  readonly #client: Client;
+  readonly #call: AdminCall;
   readonly #keys: KeySpace;
 
   /** @internal */
   constructor(client: Client, keys: KeySpace) {
-    this.#client = client;
+    this.#call = adminCall(client, "auth");
     this.#keys = keys;
   }
 
-  /** From now on everybody needs an account. There must be a user `root` with the role `root`. */
+  /** Enables authentication for the cluster. A user `root` with the role `root` must exist first. */
   async enable(options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(auth.enable, {}, options);
+    await this.#call("enable", auth.enable, {}, options);
   }
 
+  /** Disables authentication for the cluster. Users and roles are kept. */
   async disable(options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(auth.disable, {}, options);
+    await this.#call("disable", auth.disable, {}, options);
   }
 
+  /** Returns whether authentication is enabled. */
   async isEnabled(options: CallOptions = {}): Promise<boolean> {
-    return (await this.#client.unary(auth.status, {}, options)).enabled;
+    return (await this.#call("isEnabled", auth.status, {}, options)).enabled;
   }
 
-  /** Without a password the user can only come with a certificate. */
+  /** Creates a user. With a null password, the user can authenticate only with a client certificate. */
   async addUser(name: string, password: string | null, options: CallOptions = {}): Promise<void> {
     const request =
       password === null ? { name, options: { noPassword: true } } : { name, password };
-    await this.#client.unary(auth.userAdd, request, options);
+    await this.#call("addUser", auth.userAdd, request, options, addUserSchema);
   }
 
+  /** Deletes a user. */
   async deleteUser(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(auth.userDelete, { name }, options);
+    await this.#call("deleteUser", auth.userDelete, { name }, options);
   }
 
+  /** Sets a new password for a user. */
   async changePassword(name: string, password: string, options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(auth.userChangePassword, { name, password }, options);
+    // changePassword(name, old, new) must not set the old password again.
+    checkArgument("auth.changePassword()", "options", options, must.object);
+    await this.#call("changePassword", auth.userChangePassword, { name, password }, options);
   }
 
+  /** Returns the names of all users. */
   async users(options: CallOptions = {}): Promise<readonly string[]> {
-    return (await this.#client.unary(auth.userList, {}, options)).users;
+    return (await this.#call("users", auth.userList, {}, options)).users;
   }
 
+  /** Returns the names of a user's roles. */
   async rolesOf(user: string, options: CallOptions = {}): Promise<readonly string[]> {
-    return (await this.#client.unary(auth.userGet, { name: user }, options)).roles;
+    return (await this.#call("rolesOf", auth.userGet, { name: user }, options)).roles;
   }
 
-  async giveRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(auth.userGrantRole, { user, role }, options);
+  /** Grants a role to a user. */
+  async grantRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
+    checkArgument("auth.grantRole()", "options", options, must.object);
+    await this.#call("grantRole", auth.userGrantRole, { user, role }, options);
   }
 
-  async takeRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(auth.userRevokeRole, { name: user, role }, options);
+  /** Revokes a role from a user. */
+  async revokeRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
+    checkArgument("auth.revokeRole()", "options", options, must.object);
+    await this.#call("revokeRole", auth.userRevokeRole, { name: user, role }, options);
   }
 
+  /** Creates a role without permissions. */
   async addRole(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(auth.roleAdd, { name }, options);
+    await this.#call("addRole", auth.roleAdd, { name }, options);
   }
 
+  /** Deletes a role and revokes it from all users. */
   async deleteRole(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(auth.roleDelete, { role: name }, options);
+    await this.#call("deleteRole", auth.roleDelete, { role: name }, options);
   }
 
+  /** Returns the names of all roles. */
   async roles(options: CallOptions = {}): Promise<readonly string[]> {
-    return (await this.#client.unary(auth.roleList, {}, options)).roles;
+    return (await this.#call("roles", auth.roleList, {}, options)).roles;
   }
 
-  /** Lets a role use a key or a range. */
-  async allow(
+  /**
+   * Returns the permissions of a role. A client with a namespace sees only the part of each permission that
+   * falls within the namespace.
+   */
+  async permissionsOf(role: string, options: CallOptions = {}): Promise<readonly Permission[]> {
+    const { perm } = await this.#call("permissionsOf", auth.roleGet, { role }, options);
+    return perm.flatMap((permission) => {
+      const key = this.#keys.toSelection(permission);
+      const access = ACCESSES.find((one) => permissionTypes[one] === permission.permType);
+      return key === null || access === undefined ? [] : [jsonSafe({ access, key })];
+    });
+  }
+
+  /** Grants a role access to a key or range. */
+  async grantPermission(
     role: string,
     access: Access,
     selection: Key | KeyRange,
     options: CallOptions = {},
   ): Promise<void> {
+    checkArgument("auth.grantPermission()", "access", access, must.oneOf(...ACCESSES));
     const perm = { permType: permissionTypes[access], ...this.#keys.selection(selection) };
-    await this.#client.unary(auth.roleGrantPermission, { name: role, perm }, options);
+    const request = { name: role, perm };
+    await this.#call(
+      "grantPermission",
+      auth.roleGrantPermission,
+      request,
+      options,
+      permissionSchema,
+    );
   }
 
-  /** Takes back what `allow` gave for exactly this key or range. */
-  async forbid(role: string, selection: Key | KeyRange, options: CallOptions = {}): Promise<void> {
-    const range = this.#keys.selection(selection);
-    await this.#client.unary(auth.roleRevokePermission, { role, ...range }, options);
+  /** Revokes the permission that a role was granted for exactly this key or range. */
+  async revokePermission(
+    role: string,
+    selection: Key | KeyRange,
+    options: CallOptions = {},
+  ): Promise<void> {
+    const request = { role, ...this.#keys.selection(selection) };
+    await this.#call(
+      "revokePermission",
+      auth.roleRevokePermission,
+      request,
+      options,
+      permissionSchema,
+    );
+  }
+
+  /** @deprecated Use `grantRole()`. */
+  giveRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
+    return this.grantRole(user, role, options);
+  }
+
+  /** @deprecated Use `revokeRole()`. */
+  takeRole(user: string, role: string, options: CallOptions = {}): Promise<void> {
+    return this.revokeRole(user, role, options);
+  }
+
+  /** @deprecated Use `grantPermission()`. */
+  allow(
+    role: string,
+    access: Access,
+    selection: Key | KeyRange,
+    options: CallOptions = {},
+  ): Promise<void> {
+    return this.grantPermission(role, access, selection, options);
+  }
+
+  /** @deprecated Use `revokePermission()`. */
+  forbid(role: string, selection: Key | KeyRange, options: CallOptions = {}): Promise<void> {
+    return this.revokePermission(role, selection, options);
   }
 }

@@ -1,17 +1,19 @@
 /**
- * Work over several keys as if nobody else was there: it reads one revision of the store, its writes
- * wait, and everything is written at once if no key that it read has changed. Else it starts again.
+ * Software transactional memory. A callback reads from one revision and its writes are buffered. They are
+ * committed in one transaction if no key that it read has changed; otherwise the callback runs again.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
+import { checkOptions } from "@kvorum/base/options";
 import { ClientError } from "@kvorum/client";
 import type { Entry } from "./entry.ts";
 import { type Key, type KeyRange, wholeKeyBytes } from "./keys.ts";
 import { MAX_UPDATE_ATTEMPTS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
+import { atomicPutSchema } from "./schemas.ts";
 import type { Condition, LeaseReference, Operation, TransactionSpec } from "./transaction.ts";
 
-/** What it needs of a Store. */
+/** The part of Store that an AtomicView uses. */
 interface Keys<Value> {
   entry(key: Key, options: CallOptions & { revision: number }): Promise<Entry<Value> | null>;
   list(
@@ -24,14 +26,19 @@ interface Keys<Value> {
   ): Promise<{ readonly succeeded: boolean }>;
 }
 
+/**
+ * The view that `Store.atomically()` passes to its callback. All reads see the same revision. Writes are
+ * buffered, and committed together when the callback finishes.
+ */
 export class AtomicView<Value> {
   readonly #store: Keys<Value>;
   readonly #options: CallOptions;
-  readonly #read = new Map<string, Promise<Entry<Value> | null>>();
+  readonly #reads = new Map<string, Promise<Entry<Value> | null>>();
   readonly #conditions: Condition<Value>[] = [];
-  readonly #writes = new Map<string, { value: Value | null; operation: Operation<Value> }>();
-  /** Of the first read; the others follow it. */
+  readonly #writes = new Map<string, Operation<Value>>();
+  /** The revision of the first read, which all later reads use. */
   #revision: Promise<number> | null = null;
+  #isFinished = false;
 
   /** @internal */
   constructor(store: Keys<Value>, options: CallOptions) {
@@ -39,43 +46,62 @@ export class AtomicView<Value> {
     this.#options = options;
   }
 
-  /** The value, or null without one; what this work has put itself counts. */
+  /** Returns the value of a key, or null if it does not exist. Sees this view's own writes. */
   async get(key: Key): Promise<Value | null> {
-    const written = this.#writes.get(bytesToLatin1(wholeKeyBytes(key)));
-    if (written !== undefined) return written.value;
+    const written = this.#writes.get(nameOf(key));
+    if (written !== undefined) return "put" in written ? written.value : null;
     return (await this.#entry(key))?.value ?? null;
   }
 
-  /** A key that this work has read keeps its lease, unless another is given. */
-  async put(key: Key, value: Value, options: { lease?: LeaseReference } = {}): Promise<void> {
-    const name = bytesToLatin1(wholeKeyBytes(key));
-    const lease = options.lease ?? (await this.#read.get(name))?.lease ?? null;
-    const operation = { put: key, value, ...(lease === null ? {} : { lease }) };
-    this.#writes.set(name, { value, operation });
-  }
-
-  delete(key: Key): void {
-    this.#writes.set(bytesToLatin1(wholeKeyBytes(key)), {
-      value: null,
-      operation: { delete: key },
+  /** Buffers a write. A key that this view has read keeps its lease, unless `options.lease` is set. */
+  put(key: Key, value: Value, options: { lease?: LeaseReference } = {}): Promise<void> {
+    // The write is buffered synchronously, so it is not lost or reordered if the caller omits `await`.
+    return new Promise((resolve) => {
+      checkOptions("put()", options, atomicPutSchema);
+      const { lease } = options;
+      this.#write(key, lease == null ? { put: key, value } : { put: key, value, lease });
+      resolve();
     });
   }
 
-  /** @internal */
+  /** Buffers the deletion of a key. */
+  delete(key: Key): void {
+    this.#write(key, { delete: key });
+  }
+
+  /**
+   * Returns false if a key that was read has changed since.
+   *
+   * @internal
+   */
   async commit(): Promise<boolean> {
-    // False: somebody else has changed what was read.
+    this.#isFinished = true;
     if (this.#writes.size === 0) return true;
-    const operations = [...this.#writes.values()].map(({ operation }) => operation);
+    const operations: Operation<Value>[] = [];
+    for (const [name, operation] of this.#writes) {
+      const keepsLease = "put" in operation && operation.lease === undefined;
+      const lease = keepsLease ? (await this.#reads.get(name))?.lease : null;
+      operations.push(lease == null ? operation : { ...operation, lease });
+    }
     const transaction = { if: this.#conditions, do: operations };
     return (await this.#store.transaction(transaction, this.#options)).succeeded;
   }
 
+  #write(key: Key, operation: Operation<Value>): void {
+    if (this.#isFinished) {
+      throw new Error(
+        "atomically(): a write came after the callback finished; is an await missing?",
+      );
+    }
+    this.#writes.set(nameOf(key), operation);
+  }
+
   #entry(key: Key): Promise<Entry<Value> | null> {
-    const name = bytesToLatin1(wholeKeyBytes(key));
-    let entry = this.#read.get(name);
+    const name = nameOf(key);
+    let entry = this.#reads.get(name);
     if (entry === undefined) {
       entry = this.#load(key);
-      this.#read.set(name, entry);
+      this.#reads.set(name, entry);
     }
     return entry;
   }
@@ -93,13 +119,17 @@ export class AtomicView<Value> {
     const first = this.#store.list({ from: key, to: successor(key) }, this.#options);
     this.#revision = first.then(({ revision }) => revision);
     this.#revision.catch(() => {
-      // Told by the read itself; there may be no other one that waits for the revision.
+      // The first read reports the error, and no other read may be waiting for the revision.
     });
     return (await first).entries[0] ?? null;
   }
 }
 
-/** The first key after this one. */
+function nameOf(key: Key): string {
+  return bytesToLatin1(wholeKeyBytes(key));
+}
+
+/** Returns the smallest key that is greater than `key`. */
 function successor(key: Key): Uint8Array {
   const bytes = wholeKeyBytes(key);
   const next = new Uint8Array(bytes.length + 1);
@@ -107,7 +137,7 @@ function successor(key: Key): Uint8Array {
   return next;
 }
 
-/** Does the work until what it read is still true when it writes. */
+/** Runs `work` until it commits without a conflict. */
 export async function doAtomically<Value, Result>(
   store: Keys<Value>,
   work: (view: AtomicView<Value>) => Result | Promise<Result>,
@@ -119,9 +149,9 @@ export async function doAtomically<Value, Result>(
       const result = await work(view);
       if (await view.commit()) return result;
     } catch (error) {
-      // The revision that it began with is gone: the next attempt has a newer one.
+      // The revision of the first read was compacted; the next attempt starts at a newer one.
       if (!(error instanceof ClientError && error.code === "Compacted")) throw error;
     }
   }
-  throw new Error(`atomically: others changed a key ${MAX_UPDATE_ATTEMPTS} times meanwhile`);
+  throw new Error(`atomically(): failed after ${MAX_UPDATE_ATTEMPTS} conflicts with other writers`);
 }

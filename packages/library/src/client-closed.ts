@@ -1,4 +1,4 @@
-/** What a wait ends with when the program closes its client meanwhile. */
+/** The error of a wait whose client was closed. */
 
 import { ClientError } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";

@@ -1,60 +1,81 @@
-/** The members of the cluster. */
+/** Cluster membership. */
 
+import { aliased, must, type Schema } from "@kvorum/base/options";
 import { type Client, cluster } from "@kvorum/client";
 import type { etcdserverpb as pb } from "@kvorum/proto";
+import { type AdminCall, adminCall } from "./admin-call.ts";
+import { jsonSafe } from "./json-safe.ts";
 import type { CallOptions } from "./options.ts";
+import { callRules } from "./schemas.ts";
 
+/** A member of the cluster. */
 export interface MemberInfo {
+  /** The member ID. In JSON it is a hexadecimal string. */
   readonly id: bigint;
-  /** Empty until the member has started. */
+  /** The member's `--name`. It is empty until the member has started. */
   readonly name: string;
+  /** The URLs that other members connect to. */
   readonly peerUrls: readonly string[];
+  /** The URLs that clients connect to. They are empty until the member has started. */
   readonly clientUrls: readonly string[];
+  /** True if the member replicates the log but does not vote. */
   readonly isLearner: boolean;
 }
 
+const addSchema: Schema = {
+  options: { ...callRules, isLearner: aliased(must.boolean, "learner", "asLearner", "voter") },
+};
+
+/** Lists and changes the members of the cluster; see `Etcd.cluster`. */
 export class Cluster {
-  readonly #client: Client;
+  readonly #call: AdminCall;
 
   /** @internal */
   constructor(client: Client) {
-    this.#client = client;
+    this.#call = adminCall(client, "cluster");
   }
 
+  /** Returns all members, including learners and members that have not started yet. */
   async members(options: CallOptions = {}): Promise<readonly MemberInfo[]> {
     const request = { linearizable: true };
-    return (await this.#client.unary(cluster.memberList, request, options)).members.map(memberInfo);
+    return (await this.#call("members", cluster.memberList, request, options)).members.map(
+      memberInfo,
+    );
   }
 
-  /** Adds a member that has not started yet; a learner has no vote until it is promoted. */
+  /** Adds a member, which you start afterwards. With `isLearner`, it does not vote until it is promoted. */
   async add(
     peerUrls: readonly string[],
     options: CallOptions & { readonly isLearner?: boolean } = {},
   ): Promise<MemberInfo> {
     const request = { peerURLs: peerUrls, isLearner: options.isLearner ?? false };
-    return memberInfo((await this.#client.unary(cluster.memberAdd, request, options)).member!);
+    return memberInfo(
+      (await this.#call("add", cluster.memberAdd, request, options, addSchema)).member!,
+    );
   }
 
+  /** Removes a member from the cluster. */
   async remove(id: bigint, options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(cluster.memberRemove, { ID: id }, options);
+    await this.#call("remove", cluster.memberRemove, { ID: id }, options);
   }
 
+  /** Replaces the peer URLs of a member. */
   async update(id: bigint, peerUrls: readonly string[], options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(cluster.memberUpdate, { ID: id, peerURLs: peerUrls }, options);
+    await this.#call("update", cluster.memberUpdate, { ID: id, peerURLs: peerUrls }, options);
   }
 
-  /** Gives a learner its vote. */
+  /** Promotes a learner to a voting member. Rejects with `LearnerNotReady` until it has caught up. */
   async promote(id: bigint, options: CallOptions = {}): Promise<void> {
-    await this.#client.unary(cluster.memberPromote, { ID: id }, options);
+    await this.#call("promote", cluster.memberPromote, { ID: id }, options);
   }
 }
 
 function memberInfo(member: pb.Member): MemberInfo {
-  return {
+  return jsonSafe({
     id: member.ID,
     name: member.name,
     peerUrls: member.peerURLs,
     clientUrls: member.clientURLs,
     isLearner: member.isLearner,
-  };
+  });
 }

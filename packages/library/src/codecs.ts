@@ -1,22 +1,41 @@
-/** How values of a program become bytes and back. */
+/** Codecs convert between application values and stored bytes. */
 
 import { utf8ToBytes } from "@kvorum/base";
+import { checkArgument, must } from "@kvorum/base/options";
+import { shareIdentity } from "@kvorum/client";
 
+/** Converts values to and from bytes. Pass one to `Store.values()`. Both methods are synchronous. */
 export interface Codec<Value> {
-  /** @throws TypeError for what it cannot write. */
+  /**
+   * Returns the bytes to store for a value.
+   *
+   * @throws TypeError if the value cannot be encoded.
+   */
   encode(value: Value): Uint8Array;
-  /** @throws ValueError for bytes that are none of its own. */
+  /**
+   * Returns the value for stored bytes.
+   *
+   * @throws ValueError if the bytes are not in this codec's format.
+   */
   decode(bytes: Uint8Array): Value;
 }
 
-/** Stored bytes that the chosen codec cannot read. The bytes themselves are whole. */
+/** Thrown when a stored key or value cannot be decoded. The stored bytes are unchanged. */
 export class ValueError extends Error {
+  static {
+    shareIdentity(ValueError, "ValueError");
+  }
+
   override readonly name = "ValueError";
+  /** The key whose value is unreadable, relative to the namespace. Undefined inside a codec. */
+  key?: string;
 }
 
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+/** Skips the byte order mark that some editors put in front of a JSON file. */
+const jsonUtf8 = new TextDecoder("utf-8", { fatal: true });
 
-/** Text as UTF-8. */
+/** Stores strings as UTF-8. */
 export const textCodec: Codec<string> = {
   encode(value) {
     if (typeof value !== "string") throw wrongType("a string", value);
@@ -31,7 +50,7 @@ export const textCodec: Codec<string> = {
   },
 };
 
-/** Bytes as they are. */
+/** Stores bytes unchanged. */
 export const bytesCodec: Codec<Uint8Array> = {
   encode(value) {
     if (!(value instanceof Uint8Array)) throw wrongType("a Uint8Array", value);
@@ -40,20 +59,19 @@ export const bytesCodec: Codec<Uint8Array> = {
   decode: (bytes) => bytes,
 };
 
-/** JSON; a value that JSON has no form for is refused instead of left out. */
+/** Stores values as JSON. Rejects values whose content JSON.stringify() would silently drop. */
 export function jsonCodec<Value>(): Codec<Value> {
   return {
     encode(value) {
       const text = JSON.stringify(value);
-      // JSON writes NaN and infinities as null, and the number that was stored would be lost.
-      if (text === undefined || (text === "null" && typeof value === "number")) {
-        throw wrongType("a value that JSON can hold", value);
-      }
+      if (text === undefined) throw wrongType("a value that JSON can hold", value);
+      // A replacer is slow, and every value that it rejects is written as one of these two.
+      if (text.includes("null") || text.includes("{}")) JSON.stringify(value, rejectLossy);
       return utf8ToBytes(text);
     },
     decode(bytes) {
       try {
-        return JSON.parse(strictUtf8.decode(bytes)) as Value;
+        return JSON.parse(jsonUtf8.decode(bytes)) as Value;
       } catch (cause) {
         throw new ValueError("the value is not JSON: read it with etcd.text() or etcd.bytes()", {
           cause,
@@ -63,6 +81,65 @@ export function jsonCodec<Value>(): Codec<Value> {
   };
 }
 
+const LOSSY_ADVICE: ReadonlyMap<string, string> = new Map([
+  ["[object Promise]", "a Promise; await it first"],
+  ["[object Map]", "a Map; convert it with Object.fromEntries()"],
+  ["[object Set]", "a Set; convert it to an array"],
+]);
+
+function rejectLossy(name: string, value: unknown): unknown {
+  const lossy =
+    typeof value === "number" && !Number.isFinite(value)
+      ? String(value)
+      : LOSSY_ADVICE.get(Object.prototype.toString.call(value));
+  if (lossy === undefined) return value;
+  const position = name === "" ? "" : ` (property ${JSON.stringify(name)})`;
+  throw new TypeError(`JSON cannot hold ${lossy}${position}`);
+}
+
+/**
+ * A JSON codec that also validates the shape of decoded values.
+ *
+ * @internal
+ */
+export function checkedJsonCodec<Value>(
+  expected: string,
+  isValid: (value: unknown) => boolean,
+): Codec<Value> {
+  const json = jsonCodec<Value>();
+  return {
+    encode(value) {
+      if (!isValid(value)) throw wrongType(expected, value);
+      return json.encode(value);
+    },
+    decode(bytes) {
+      const value = json.decode(bytes);
+      if (!isValid(value)) throw new ValueError(`the value is not ${expected}`);
+      return value;
+    },
+  };
+}
+
+/**
+ * Wraps an application's codec. Without this, a string from encode() would be stored as zero bytes.
+ *
+ * @internal
+ */
+export function guardedCodec<Value>(codec: Codec<Value>): Codec<Value> {
+  checkArgument("values()", "the codec", codec, must.object);
+  return {
+    encode(value) {
+      const bytes: unknown = codec.encode(value);
+      // Unlike instanceof, this accepts a Buffer from another realm, as under Jest.
+      if (Object.prototype.toString.call(bytes) === "[object Uint8Array]")
+        return bytes as Uint8Array;
+      throw wrongType("the codec's encode() to return a Uint8Array", bytes);
+    },
+    decode: (bytes) => codec.decode(bytes),
+  };
+}
+
+/** Creates the TypeError for an argument of the wrong type. */
 export function wrongType(wanted: string, value: unknown): TypeError {
   const kind = value === null ? "null" : typeof value;
   return new TypeError(`expected ${wanted}, got ${kind === "object" ? "another object" : kind}`);

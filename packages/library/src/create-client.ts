@@ -4,12 +4,13 @@ import { utf8ToBytes } from "@kvorum/base";
 import {
   Client,
   type Connect,
+  DEFAULT_MAX_REQUEST_BYTES,
   grpcConnector,
   renewingConnector,
   type TlsOptions,
 } from "@kvorum/client";
 import { InstrumentedClient } from "./instrumented-client.ts";
-import { DEFAULT_CALL_TIMEOUT_MS } from "./limits.ts";
+import { DEFAULT_CALL_TIMEOUT_MS, DEFAULT_KEEPALIVE_TIMEOUT_MS } from "./limits.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
 
 export function createClient(options: EtcdOptions): Client {
@@ -28,6 +29,9 @@ export function createClient(options: EtcdOptions): Client {
     endpoints: list,
     connect: connector(options, list),
     credentials,
+    probesLiveness: true,
+    maxRequestBytes: options.maxRequestBytes ?? DEFAULT_MAX_REQUEST_BYTES,
+    onConnectionChange: options.onConnectionChange ?? undefined,
     callTimeoutMs: options.timeoutMs === undefined ? DEFAULT_CALL_TIMEOUT_MS : options.timeoutMs,
     ...(options.onFailedAttempt === undefined ? {} : { onFailedAttempt: options.onFailedAttempt }),
   };
@@ -44,6 +48,7 @@ function connector(options: EtcdOptions, endpoints: readonly string[]): Connect 
   const { tls, keepAliveMs, connectTimeoutMs } = options;
   const common = {
     keepaliveTimeMs: keepAliveMs ?? 0,
+    keepaliveTimeoutMs: options.keepAliveTimeoutMs ?? DEFAULT_KEEPALIVE_TIMEOUT_MS,
     ...(connectTimeoutMs === undefined ? {} : { dialTimeoutMs: connectTimeoutMs }),
   };
   const plain = grpcConnector({ ...common, tls: null });

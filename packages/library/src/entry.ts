@@ -1,4 +1,4 @@
-/** A key with its value, as it was at one revision. */
+/** A key with its value and metadata. */
 
 import { bytesToHex } from "@kvorum/base";
 import type { mvccpb } from "@kvorum/proto";
@@ -6,25 +6,43 @@ import { type Codec, ValueError } from "./codecs.ts";
 import { type KeySpace, keyText } from "./keys.ts";
 
 /**
- * Read-only. Key and value are decoded when they are asked for, so that one odd key in a range
- * does not stand in the way of the others.
+ * A key with its value and metadata, as of one revision. The value is decoded on access, so one
+ * unreadable value does not fail a whole range. Entries work with object spread and `JSON.stringify()`.
  */
 export class Entry<Value = string> {
-  /** Without the namespace. */
+  /**
+   * The key, relative to the namespace.
+   *
+   * @throws ValueError if the key is not valid UTF-8; use `keyBytes` instead.
+   */
+  declare readonly key: string;
+  /**
+   * The value, decoded by the store's codec on each access.
+   *
+   * @throws ValueError if the codec cannot decode it; use `valueBytes` instead.
+   */
+  declare readonly value: Value;
+  /** The key as bytes, relative to the namespace. */
   readonly keyBytes: Uint8Array;
+  /** The value as stored. */
   readonly valueBytes: Uint8Array;
-  /** Of the last change: what a compare-and-set compares. */
+  /** The revision of the last write (etcd's `mod_revision`). Pass it to `replace()` for a compare-and-set. */
   readonly revision: number;
-  /** Of the creation; tells this life of the key from earlier ones. */
+  /** The revision at which the key was created. It changes if the key is deleted and created again. */
   readonly createRevision: number;
-  /** Puts since the creation, from 1. */
+  /** The number of writes since the key was created, starting at 1. */
   readonly version: number;
-  /** The lease that the key ends with. */
+  /** The ID of the lease that the key is attached to, or null. */
   readonly lease: bigint | null;
   readonly #codec: Codec<Value>;
 
+  /** One getter for all entries keeps their shape monomorphic. */
+  static readonly #getValue = function (this: Entry<unknown>): unknown {
+    return this.#decode();
+  };
+
   /** @internal */
-  constructor(kv: mvccpb.KeyValue, keys: KeySpace, codec: Codec<Value>) {
+  constructor(kv: mvccpb.KeyValue, keys: KeySpace, codec: Codec<Value>, isKeyOnly = false) {
     this.keyBytes = keys.strip(kv.key);
     this.valueBytes = kv.value;
     this.revision = kv.modRevision;
@@ -32,33 +50,35 @@ export class Entry<Value = string> {
     this.version = kv.version;
     this.lease = kv.lease === 0n ? null : kv.lease;
     this.#codec = codec;
+    defineKey(this, this.keyBytes);
+    // An own property, because object spread skips getters on the prototype.
+    Object.defineProperty(this, "value", { get: Entry.#getValue, enumerable: !isKeyOnly });
   }
 
-  /** @throws ValueError when the key is no text: see `keyBytes`. */
-  get key(): string {
-    const text = keyText(this.keyBytes);
-    if (text !== null) return text;
-    throw new ValueError(`the key 0x${bytesToHex(this.keyBytes)} is not UTF-8: see keyBytes`);
-  }
-
-  /** @throws ValueError when the codec cannot read it: see `valueBytes`. */
-  get value(): Value {
-    return this.#codec.decode(this.valueBytes);
-  }
-
-  /** For logs and `console.log`. What cannot be decoded is shown as bytes in hexadecimal. */
+  /**
+   * Returns the entry as plain data, for `JSON.stringify()` and `console.log()`. The lease ID, and a key or
+   * value that cannot be decoded, are hexadecimal strings.
+   */
   toJSON(): object {
     const { revision, createRevision, version } = this;
     const lease = this.lease === null ? {} : { lease: this.lease.toString(16) };
-    const key = keyText(this.keyBytes) ?? `0x${bytesToHex(this.keyBytes)}`;
-    return { key, value: this.#shownValue(), revision, createRevision, version, ...lease };
+    const key = printableKey(this.keyBytes);
+    return { key, value: this.#printableValue(), revision, createRevision, version, ...lease };
   }
 
-  #shownValue(): unknown {
+  #decode(): Value {
+    try {
+      return this.#codec.decode(this.valueBytes);
+    } catch (error) {
+      throw error instanceof ValueError ? unreadableValue(this.keyBytes, error) : error;
+    }
+  }
+
+  #printableValue(): unknown {
     try {
       return this.value;
     } catch {
-      // A codec of the program's own may throw anything.
+      // An application's codec may throw anything.
       return `0x${bytesToHex(this.valueBytes)}`;
     }
   }
@@ -66,4 +86,45 @@ export class Entry<Value = string> {
   [Symbol.for("nodejs.util.inspect.custom")](): object {
     return this.toJSON();
   }
+}
+
+/**
+ * Returns a ValueError that names the key whose value failed to decode with `error`.
+ *
+ * @internal
+ */
+export function unreadableValue(keyBytes: Uint8Array, error: unknown): ValueError {
+  if (error instanceof ValueError && error.key !== undefined) return error;
+  const key = printableKey(keyBytes);
+  // A codec's own error object is reused, because it may be a subclass with more fields.
+  const named =
+    error instanceof ValueError ? error : new ValueError(String(error), { cause: error });
+  const { message } = named;
+  named.key = key;
+  named.message = `key ${JSON.stringify(key)}: ${message}`;
+  named.stack = named.stack?.replace(message, () => named.message) ?? named.message;
+  return named;
+}
+
+/**
+ * Gives `target` its `key` property. For a key that is not UTF-8 it throws, and object spread skips it.
+ *
+ * @internal
+ */
+export function defineKey(target: object, bytes: Uint8Array): void {
+  const key = keyText(bytes);
+  if (key !== null) {
+    (target as { key: string }).key = key;
+    return;
+  }
+  Object.defineProperty(target, "key", {
+    get: () => {
+      throw new ValueError(`the key ${printableKey(bytes)} is not UTF-8: see keyBytes`);
+    },
+  });
+}
+
+/** @internal */
+export function printableKey(bytes: Uint8Array): string {
+  return keyText(bytes) ?? `0x${bytesToHex(bytes)}`;
 }

@@ -1,29 +1,46 @@
-/** The client that programs use: one for a process and a cluster. */
+/** The entry point of the library. */
 
-import { Client, findEndpoints } from "@kvorum/client";
+import { checkArgument, must } from "@kvorum/base/options";
+import { Client, findEndpoints, shareIdentity } from "@kvorum/client";
 import { Accounts } from "./accounts.ts";
 import { Cluster } from "./cluster.ts";
 import { textCodec } from "./codecs.ts";
+import { normalizeOptions } from "./constructor-options.ts";
 import { createClient } from "./create-client.ts";
 import { KeySpace } from "./keys.ts";
 import { Maintenance } from "./maintenance.ts";
 import type { EtcdOptions } from "./options.ts";
+import { createRawApi, type RawApi } from "./raw.ts";
 import { type Shared, Store } from "./store.ts";
 
+/**
+ * A client for an etcd or Kvorum cluster. Create one per process and share it.
+ *
+ * @example
+ * const etcd = new Etcd("localhost:2379");
+ * await etcd.put("greeting", "hello");
+ * etcd.close();
+ */
 export class Etcd extends Store<string> {
+  static {
+    shareIdentity(Etcd, "Etcd");
+  }
+
   readonly #client: Client;
+  #raw: RawApi | undefined;
 
   /**
-   * Connects when the first call is made.
+   * Creates a client. It connects when the first call is made.
    *
-   * @param options - endpoints, or everything; by default `localhost:2379`.
+   * @param options - one or more endpoints, or an options object. Default `localhost:2379`.
+   * @throws TypeError or EndpointError if an option or endpoint is invalid.
    */
   constructor(options?: string | readonly string[] | EtcdOptions);
   /** @internal Wraps an existing client, such as the in-process client of an extension. */
   constructor(client: Client);
-  constructor(options: string | readonly string[] | EtcdOptions | Client = {}) {
+  constructor(options: string | readonly string[] | EtcdOptions | Client = {}, extra?: unknown) {
     const isClient = options instanceof Client;
-    const all = isClient ? {} : isEndpoints(options) ? { endpoints: options } : options;
+    const all = isClient ? {} : normalizeOptions(options, extra);
     const client = isClient ? options : createClient(all);
     const ports = { clock: client.clock, timers: client.timers };
     const shared: Shared = { client, ports };
@@ -32,47 +49,63 @@ export class Etcd extends Store<string> {
   }
 
   /**
-   * A client of the cluster whose members DNS names in the SRV records `_etcd-client-ssl._tcp` and
-   * `_etcd-client._tcp` of a domain.
+   * Creates a client for the endpoints in a domain's DNS SRV records, `_etcd-client-ssl._tcp` and
+   * `_etcd-client._tcp`. `serviceName` adds a suffix to these names, like etcdctl's `--discovery-srv-name`.
    */
   static async discover(
     domain: string,
     options: Omit<EtcdOptions, "endpoints"> & { readonly serviceName?: string } = {},
   ): Promise<Etcd> {
+    checkArgument("Etcd.discover()", "domain", domain, must.string);
+    checkArgument("Etcd.discover()", "options", options, must.object);
     const { serviceName: suffix = "", ...rest } = options;
     const { endpoints, errors } = await findEndpoints(domain, { suffix });
     if (endpoints.length > 0) return new Etcd({ ...rest, endpoints });
     throw new Error(`no etcd found in DNS below ${domain}: ${errors.join("; ")}`);
   }
 
+  /** Lists, adds and removes cluster members. */
   get cluster(): Cluster {
     return new Cluster(this.#client);
   }
 
+  /** Status, compaction, defragmentation, alarms and snapshots. */
   get maintenance(): Maintenance {
     return new Maintenance(this.#client);
   }
 
-  /** Users, roles and permissions. */
+  /** Manages users, roles and permissions. */
   get auth(): Accounts {
     return new Accounts(this.#client, this.keySpace);
   }
 
-  /** The client below, for calls that this class has no name for. */
+  /**
+   * The RPCs of etcd's v3 API, for features that have no method of their own. They use this client's
+   * connections, credentials and timeout, but ignore its namespace.
+   *
+   * @example
+   * await etcd.raw.kv.put({ key: "k", value: "v", ignoreLease: true });
+   */
+  get raw(): RawApi {
+    this.#raw ??= createRawApi(this.#client);
+    return this.#raw;
+  }
+
+  /** The low-level client that manages connections and retries. To call an RPC directly, use `raw`. */
   get client(): Client {
     return this.#client;
   }
 
-  /** Ends all calls, watches and leases of all views. Leases are not revoked: they run out. */
+  /**
+   * Closes all connections, which cancels the calls and watches of every view. Leases are no longer renewed,
+   * but are not revoked: they expire after their TTL.
+   */
   close(): void {
     this.#client.close();
   }
 
+  /** Calls `close()` at the end of a `using` block. */
   [Symbol.dispose](): void {
     this.close();
   }
-}
-
-function isEndpoints(options: unknown): options is string | readonly string[] {
-  return typeof options === "string" || Array.isArray(options);
 }

@@ -1,12 +1,14 @@
-/** `import { Etcd } from "kvorum"`: a cluster's keys, and what programs build from them. */
+/** `import { Etcd } from "kvorum"`: the public API of the client library. */
 
 export {
   ClientError,
   type ClientErrorCode,
+  type ConnectionChange,
+  ConnectionError,
   EndpointError,
   type FailedAttempt,
 } from "@kvorum/client";
-export type { Access, Accounts } from "./accounts.ts";
+export type { Access, Accounts, Permission } from "./accounts.ts";
 export type { AtomicView } from "./atomic-work.ts";
 export type { Cluster, MemberInfo } from "./cluster.ts";
 export { type Codec, ValueError } from "./codecs.ts";
@@ -14,6 +16,7 @@ export type { Entry } from "./entry.ts";
 export { Etcd } from "./etcd.ts";
 export type { Key, KeyRange } from "./keys.ts";
 export { type Lease, LeaseLostError } from "./lease.ts";
+export type { LeaseInfo, LeaseInfoOptions } from "./lease-info.ts";
 export type { Alarm, Maintenance, MemberStatus } from "./maintenance.ts";
 export type {
   CallEnd,
@@ -23,6 +26,7 @@ export type {
   OnCall,
   WaitOptions,
 } from "./options.ts";
+export type { RawApi, RawOptions, RawRequest, RawStream } from "./raw.ts";
 export { Barrier, Notice, type Participation, Rendezvous } from "./recipes/barriers.ts";
 export { Counter } from "./recipes/counter.ts";
 export { Election, type Leadership } from "./recipes/election.ts";

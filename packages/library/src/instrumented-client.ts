@@ -1,4 +1,4 @@
-/** A client that tells of each call, whoever makes it: a view of the keys, a lease, a recipe. */
+/** A client that reports every unary call to the `onCall` hook, including those of leases and recipes. */
 
 import { Client, type ClientOptions, type Method } from "@kvorum/client";
 import type { Init } from "@kvorum/proto";

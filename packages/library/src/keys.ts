@@ -1,37 +1,45 @@
-/**
- * Keys and ranges as programs write them, below the prefix of a namespace. Keys are text or bytes;
- * order is that of the bytes.
- */
+/** Keys and ranges, and their translation to absolute byte ranges within a namespace. */
 
-import { concatBytes, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
+import { concatBytes, EMPTY_BYTES, equalBytes, utf8ToBytes } from "@kvorum/base";
 import { wrongType } from "./codecs.ts";
 
+/** A key: a string, which is stored as UTF-8, or bytes. Keys are ordered byte by byte. */
 export type Key = string | Uint8Array;
 
 /**
- * Keys that belong together; `{}` is all of them. No key lies before an empty `to`. Beside a `from`, and
- * outside namespaces, a `to` of one zero byte is no bound, as in etcd's own requests.
+ * A range of keys: `{ prefix }`, `{ from, to }`, or `{}` for all keys. Unknown properties are rejected, so
+ * that a typo cannot select every key.
  */
 export type KeyRange =
-  | { readonly prefix: Key }
   | {
-      /** The first one. */
+      /** Selects the keys that start with this prefix. */
+      readonly prefix: Key;
+    }
+  | {
+      /** The start of the range (inclusive). Default: the first key. */
       readonly from?: Key;
-      /** The first one behind the range. */
+      /**
+       * The end of the range (exclusive). Default: no end. An empty `to` selects nothing. Together with `from`
+       * and outside a namespace, `"\0"` means no end, as in etcd's API.
+       */
       readonly to?: Key;
     };
 
-/** A range on the wire. */
+/** A range as etcd's messages express it. */
 export interface ByteRange {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
 }
 
-/** As a first key or an end: no bound. */
+/** As the start or end of a range, a single zero byte means unbounded. */
 const OPEN = new Uint8Array(1);
+
+/** A registered symbol, so that other copies of the library recognize it. */
+const ABSOLUTE_KEY = Symbol.for("kvorum.absoluteKey");
 
 const strictUtf8 = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 
+/** A namespace: translates between relative keys and the absolute keys that etcd stores. */
 export class KeySpace {
   readonly prefix: Uint8Array;
 
@@ -43,13 +51,13 @@ export class KeySpace {
     return new KeySpace(concatBytes([this.prefix, keyBytes(prefix)]));
   }
 
-  /** @throws TypeError for an empty key or one of another type. */
+  /** Returns the absolute key. Throws a TypeError if `key` is empty or not a key. */
   key(key: Key): Uint8Array {
     const bytes = wholeKeyBytes(key);
     return this.prefix.length === 0 ? bytes : concatBytes([this.prefix, bytes]);
   }
 
-  /** @throws TypeError for what is no range: a slip must not select more than was meant. */
+  /** Returns the absolute range. Throws a TypeError if `range` is not a valid range. */
   range(range: KeyRange): ByteRange {
     checkRange(range);
     if ("prefix" in range) return prefixRange(concatBytes([this.prefix, keyBytes(range.prefix)]));
@@ -62,17 +70,69 @@ export class KeySpace {
     return isOpenOrNone(rangeEnd) && !isOpen ? emptyRange(key) : { key, rangeEnd };
   }
 
-  /** One key, or a range. */
+  /** Returns the absolute form of a key or range. */
   selection(selection: Key | KeyRange): { key: Uint8Array; rangeEnd?: Uint8Array } {
     return typeof selection === "string" || selection instanceof Uint8Array
       ? { key: this.key(selection) }
       : this.range(selection);
   }
 
-  /** The key without the namespace. */
+  /**
+   * The inverse of selection(): returns the part of an absolute key or range that is within the namespace,
+   * or null if there is none.
+   */
+  toSelection({ key, rangeEnd }: ByteRange): Key | KeyRange | null {
+    if (rangeEnd.length === 0) return this.contains(key) ? textOrBytes(this.strip(key)) : null;
+    const whole = prefixRange(this.prefix);
+    const startsInside = Buffer.compare(key, whole.key) > 0;
+    const isBeforeEnd = (bytes: Uint8Array, end: Uint8Array): boolean =>
+      isOpenOrNone(end) || Buffer.compare(bytes, end) < 0;
+    if (!isBeforeEnd(key, whole.rangeEnd) || !isBeforeEnd(whole.key, rangeEnd)) return null;
+    if (startsInside && equalBytes(prefixRange(key).rangeEnd, rangeEnd)) {
+      return { prefix: textOrBytes(this.strip(key)) };
+    }
+    const endsInside = !isOpenOrNone(rangeEnd) && isBeforeEnd(rangeEnd, whole.rangeEnd);
+    return {
+      ...(startsInside ? { from: textOrBytes(this.strip(key)) } : {}),
+      ...(endsInside ? { to: textOrBytes(this.strip(rangeEnd)) } : {}),
+    };
+  }
+
+  /** Returns whether an absolute key is within the namespace. */
+  contains(key: Uint8Array): boolean {
+    return equalBytes(key.subarray(0, this.prefix.length), this.prefix);
+  }
+
+  /**
+   * Like strip(), but the result remembers the absolute key. A transaction condition on it tests that key
+   * from any namespace.
+   */
+  anchor(key: Uint8Array): Uint8Array {
+    return Object.defineProperty(this.strip(key), ABSOLUTE_KEY, { value: key });
+  }
+
+  /** Removes the namespace prefix from an absolute key. */
   strip(key: Uint8Array): Uint8Array {
     return key.subarray(this.prefix.length);
   }
+}
+
+/**
+ * Returns the absolute key behind a result of KeySpace.anchor(), or undefined for any other value.
+ *
+ * @internal
+ */
+export function absoluteKeyOf(key: unknown): Uint8Array | undefined {
+  return typeof key === "object" && key !== null ? Reflect.get(key, ABSOLUTE_KEY) : undefined;
+}
+
+/**
+ * Returns a key as a string if it is valid UTF-8.
+ *
+ * @internal
+ */
+export function textOrBytes(key: Uint8Array): Key {
+  return keyText(key) ?? key;
 }
 
 export function keyBytes(key: Key): Uint8Array {
@@ -81,7 +141,7 @@ export function keyBytes(key: Key): Uint8Array {
   throw wrongType("a key (a string or a Uint8Array)", key);
 }
 
-/** @throws TypeError for an empty key or one of another type. */
+/** Like keyBytes(), but also rejects an empty key. */
 export function wholeKeyBytes(key: Key): Uint8Array {
   const bytes = keyBytes(key);
   if (bytes.length === 0) throw new TypeError("a key has at least one byte");
@@ -103,24 +163,24 @@ function checkRange(range: KeyRange): void {
   if ("prefix" in range && (from !== undefined || to !== undefined)) {
     throw new TypeError("a range has either a prefix, or from and to");
   }
-  // A Map or a Promise has no properties of its own, and would be everything.
+  // A Map or a Promise has no own properties, so it would select every key.
   const prototype: unknown = Object.getPrototypeOf(range);
   const isPlain = prototype === null || Object.getPrototypeOf(prototype) === null;
   if (names.length === 0 && !isPlain) throw wrongType(wanted, range);
 }
 
-/** What etcd takes for "no bound" or "this key only" where a program has named an end. */
+/** Returns whether etcd reads this range end as "unbounded" or as "a single key". */
 function isOpenOrNone(end: Uint8Array): boolean {
   return end.length === 0 || (end.length === 1 && end[0] === 0);
 }
 
-/** A range without a key in it; it ends where it begins. */
+/** Returns an empty range, whose end equals its start. */
 function emptyRange(at: Uint8Array): ByteRange {
   const key = isOpenOrNone(at) ? new Uint8Array(2) : at;
   return { key, rangeEnd: key };
 }
 
-/** Null where the key is no text. */
+/** Decodes a key, or returns null if it is not valid UTF-8. */
 export function keyText(key: Uint8Array): string | null {
   try {
     return strictUtf8.decode(key);
@@ -134,7 +194,7 @@ function prefixRange(prefix: Uint8Array): ByteRange {
   let last = prefix.length - 1;
   while (last >= 0 && prefix[last] === 0xff) last--;
   if (last < 0) return { key: prefix, rangeEnd: OPEN };
-  const rangeEnd = prefix.slice(0, last + 1);
+  const rangeEnd = Uint8Array.from(prefix.subarray(0, last + 1));
   rangeEnd[last]!++;
   return { key: prefix, rangeEnd };
 }

@@ -1,28 +1,38 @@
 /**
- * A lease that renews itself. The server ends a lease when it was not renewed for its time; this
- * side reckons with the same time from the moment when the last successful renewal was sent, so it
- * tells of the loss before the server can have given the keys away.
+ * A lease that renews itself. The server expires a lease one TTL after it receives the last renewal. The
+ * client counts the TTL from when it sent that renewal, so it reports the loss before the server can have
+ * deleted the keys.
  *
- * A lost lease is never replaced in silence: whatever it stood for may belong to somebody else.
- * Recipes for which a new one is safe (service registration) make one themselves.
+ * A lost lease is never replaced automatically, because another client may now own what it protected.
+ * Recipes for which a new lease is safe, such as service registration, grant one themselves.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
+import { checkOptions } from "@kvorum/base/options";
 import {
   allowManyListeners,
   type Client,
   ClientError,
   lease as leases,
   pause,
+  shareIdentity,
 } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
 import { RENEWAL_FRACTION, RENEWAL_RETRY_MS } from "./limits.ts";
 import type { CallOptions } from "./options.ts";
 import { pollingAbortController } from "./polling-abort-controller.ts";
+import { callSchema } from "./schemas.ts";
 
-/** The reason of a lease's signal when it is lost; its keys are gone or about to go. */
+/**
+ * The abort reason of a lease's or lock's `signal` when the lease is lost. Its keys have been deleted or soon
+ * will be. If renewals failed, `cause` is the last error.
+ */
 export class LeaseLostError extends Error {
+  static {
+    shareIdentity(LeaseLostError, "LeaseLostError");
+  }
+
   override readonly name = "LeaseLostError";
 
   constructor(id: bigint, cause?: unknown) {
@@ -30,9 +40,14 @@ export class LeaseLostError extends Error {
   }
 }
 
+/**
+ * A lease that renews itself in the background; see `Store.lease()`. Keys that are attached to it are deleted
+ * when it is released, or when it expires because this process has crashed or lost its connection.
+ */
 export class Lease {
+  /** The lease ID. In JSON it is a hexadecimal string. */
   readonly id: bigint;
-  /** As granted, which may be more than was asked for. */
+  /** The TTL that the server granted, in seconds. It may be longer than the one requested. */
   readonly ttlSeconds: number;
   readonly #client: Client;
   readonly #ports: { readonly clock: Clock; readonly timers: Timers };
@@ -41,6 +56,8 @@ export class Lease {
   #expiry: TimerHandle | null = null;
   #isOver = false;
   #isRevoked = false;
+  /** Why the latest renewal failed; undefined if it succeeded. */
+  #renewalError: unknown;
 
   private constructor(
     client: Client,
@@ -53,8 +70,8 @@ export class Lease {
     this.#ports = ports;
     this.#expiresMs = granted.sentMs + granted.ttlSeconds * 1000;
     allowManyListeners(this.signal);
-    // No AbortSignal.any(): Node.js 20 keeps a reference to each as long as the client lives. The loss is
-    // told when close() is done, since whoever hears of it may call again.
+    // AbortSignal.any() would leak on Node.js 20 for as long as the client lives. The loss is reported after
+    // close() has returned, because a listener may make another call.
     const { closing } = client;
     const onClosing = (): void => queueMicrotask(() => this.#lose("the client was closed"));
     if (closing.aborted) onClosing();
@@ -70,36 +87,35 @@ export class Lease {
     ttlSeconds: number,
     options: CallOptions,
   ): Promise<Lease> {
-    if (!Number.isFinite(ttlSeconds) || ttlSeconds <= 0) {
-      throw new TypeError("a lease lasts a positive number of seconds");
-    }
     const sentMs = ports.clock.monotonicMs();
     const granted = await client.unary(leases.grant, { TTL: Math.ceil(ttlSeconds) }, options);
     return new Lease(client, ports, { id: granted.ID, ttlSeconds: granted.TTL, sentMs });
   }
 
   /**
-   * Aborted when the lease is lost (with a LeaseLostError) or released. Its `aborted` looks at the clock too, as
-   * isAlive does.
+   * Aborted when the lease is released, or with a `LeaseLostError` when it is lost. Reading `aborted` also checks
+   * the clock, like `isAlive`.
    */
   get signal(): AbortSignal {
     return this.#end.signal;
   }
 
-  /** Looks at the clock too: right even where a busy process could not run its timers. */
+  /** False once the lease is lost or released. It checks the clock, so it is accurate even after a long pause. */
   get isAlive(): boolean {
     return !this.signal.aborted;
   }
 
   #checkClock(): void {
-    if (!this.#isOver && this.#ports.clock.monotonicMs() >= this.#expiresMs) this.#lose();
+    if (!this.#isOver && this.#ports.clock.monotonicMs() >= this.#expiresMs)
+      this.#lose(this.#renewalError);
   }
 
   /**
-   * Ends the lease and deletes its keys. Does nothing once it is lost. Where it fails it can be called
-   * again; the lease is not renewed any more, so it runs out in any case.
+   * Revokes the lease and deletes its keys. Does nothing if the lease is already lost. A failed release can be
+   * retried; renewal has stopped either way, so the lease expires after its TTL.
    */
   async release(options: CallOptions = {}): Promise<void> {
+    checkOptions("release()", options, callSchema);
     if (this.#isRevoked || this.#end.signal.reason instanceof LeaseLostError) return;
     this.#finish(new Error("the lease was released"));
     const { clock } = this.#ports;
@@ -108,7 +124,7 @@ export class Lease {
     try {
       await this.#revoke(options);
     } catch (error) {
-      // A member that went away took the answer along. Ending a lease twice does no harm.
+      // The member failed before it responded. Revoking is idempotent, so retry once.
       if (!(error instanceof ClientError) || error.status !== GrpcStatus.Unavailable) throw error;
       const leftMs =
         timeoutMs === null ? null : Math.max(0, startMs + timeoutMs - clock.monotonicMs());
@@ -125,6 +141,12 @@ export class Lease {
     }
   }
 
+  /** Returns the ID as a hexadecimal string, the TTL and the state, for `JSON.stringify()`. */
+  toJSON(): object {
+    return { id: this.id.toString(16), ttlSeconds: this.ttlSeconds, isAlive: this.isAlive };
+  }
+
+  /** Calls `release()` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }
@@ -145,6 +167,7 @@ export class Lease {
       try {
         const sentMs = this.#ports.clock.monotonicMs();
         const ttl = await this.#renewOnce(signal);
+        this.#renewalError = undefined;
         if (ttl === 0) {
           this.#lose();
           return;
@@ -153,11 +176,12 @@ export class Lease {
         pauseMs = ttl * 1000 * RENEWAL_FRACTION;
       } catch (error) {
         if (signal.aborted) return;
+        this.#renewalError = error;
         if (isFinal(error)) {
           this.#lose(error);
           return;
         }
-        // A token that the server knows no more: the next try logs in first.
+        // If the token has expired, this makes the next attempt authenticate first.
         this.#client.renewsIdentity(error);
         pauseMs = RENEWAL_RETRY_MS;
       }
@@ -165,8 +189,8 @@ export class Lease {
   }
 
   /**
-   * The new time to live in seconds; 0: the lease is gone. Where there is another member to ask, a silent
-   * one gets only part of the time.
+   * Returns the new TTL in seconds, or 0 if the lease no longer exists. With several endpoints, one attempt
+   * may use only part of the remaining time.
    */
   async #renewOnce(signal: AbortSignal): Promise<number> {
     const leftMs = Math.max(1, this.#expiresMs - this.#ports.clock.monotonicMs());
@@ -178,8 +202,8 @@ export class Lease {
     signal.addEventListener("abort", stop, { once: true });
     try {
       stream.send({ ID: this.id });
-      for await (const answer of stream) return answer.TTL;
-      throw new Error("the stream ended without an answer");
+      for await (const response of stream) return response.TTL;
+      throw new Error("the stream ended without a response");
     } finally {
       signal.removeEventListener("abort", stop);
       stream.cancel();
@@ -197,7 +221,7 @@ export class Lease {
   }
 }
 
-/** The server will not renew it for this client, whatever happens next. */
+/** Returns whether retrying a renewal after this error is pointless. */
 function isFinal(error: unknown): boolean {
   return (
     error instanceof ClientError &&

@@ -1,46 +1,68 @@
-/** Bounds of the library: unit, default, reason. */
+/** The library's limits and defaults, each with its reason. */
 
-/** Milliseconds for one call, connecting included: longer than an election. */
+/** The timeout of one call, including connecting. It is longer than a leader election. */
 export const DEFAULT_CALL_TIMEOUT_MS = 5_000;
 
-/** Keys that `scan` asks for at a time. */
+/** How long a ping may go without a response. It matches the time that a call would wait. */
+export const DEFAULT_KEEPALIVE_TIMEOUT_MS = 5_000;
+
+/** The number of keys that scan() reads per request. */
 export const DEFAULT_PAGE_KEYS = 500;
 
-/** Attempts of `update` before it gives up: each one lost against another writer of the same key. */
+/** The number of concurrent requests of listLeases(). */
+export const LEASE_LOOKUPS = 32;
+
+/** The number of conflicts with other writers after which update() and atomically() fail. */
 export const MAX_UPDATE_ATTEMPTS = 1_000;
 
-/** Seconds that a lock, a leadership or a registration outlives a process that is gone. */
+/** How long a lock, leadership or registration outlives a crashed process. */
 export const DEFAULT_TTL_SECONDS = 15;
 
 /**
- * Part of a lease's life after which it is renewed, and that one try may take where there are several
- * members: two more tries are left then.
+ * The fraction of its TTL after which a lease is renewed. With several endpoints it is also the timeout of
+ * one renewal, which leaves time to try another member.
  */
 export const RENEWAL_FRACTION = 1 / 3;
 
-/** Pause before a lease's renewal is tried again, in milliseconds. */
+/** The delay before a failed lease renewal, or a failed step of a recipe, is retried. */
 export const RENEWAL_RETRY_MS = 250;
 
 /**
- * Who gives up waiting for a lock or the like leaves its place first, and waits so many milliseconds for
- * that: a program may close its client next. What takes longer goes on behind it.
+ * How long a canceled wait may take to delete its key before it rejects, because the application may close
+ * the client next. A slower cleanup continues in the background.
  */
 export const CLEANUP_GRACE_MS = 500;
 
-/** Milliseconds for leaving a place; what cannot be left in that time ends with its lease. */
+/** The timeout for deleting a waiter's key. If that fails, the key expires with its lease. */
 export const CLEANUP_TIMEOUT_MS = 5_000;
 
 /**
- * Milliseconds that a live map gives a change to arrive before it asks the server how far it has come, and
- * between two such questions: a server that is busy with the watch leaves them unanswered.
+ * How long LiveMap.reaches() waits for a change before it requests a progress notification, and the
+ * interval between such requests. A server ignores them while the watch is catching up.
  */
 export const PROGRESS_INTERVAL_MS = 50;
 
-/** Changes that wait for a reader of a live map before they are folded into one. */
+/** The number of changes buffered for a slow reader of a LiveMap before they are merged per key. */
 export const MAX_WAITING_CHANGES = 1_024;
 
-/** Items of a queue that one look takes in. */
+/** The number of keys in a worker's first read of a queue. Each further page doubles, up to the maximum. */
 export const QUEUE_PAGE_ITEMS = 32;
+export const MAX_QUEUE_PAGE_ITEMS = 1_024;
 
-/** How often a snapshot is asked for in all, each time with a new token, before its refusal stands. */
+/** The delay before the first retry of a queue item, which is the shortest lease of a default server. */
+export const DEFAULT_RETRY_DELAY_SECONDS = 2;
+
+/** The longest delay between two attempts of a queue item. */
+export const DEFAULT_MAX_RETRY_DELAY_SECONDS = 300;
+
+/**
+ * How often a queue item is delivered without a delay if its workers stop without calling nack(). A restart
+ * or failover should not delay an item, but one that keeps crashing its workers must not block the queue.
+ */
+export const IMMEDIATE_ATTEMPTS = 3;
+
+/** The number of characters of an error message that are stored with a queue item. */
+export const MAX_STORED_ERROR_LENGTH = 1_000;
+
+/** The number of times that a snapshot is requested, each with a new token, before the error is final. */
 export const MAX_SNAPSHOT_ATTEMPTS = 3;

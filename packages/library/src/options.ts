@@ -1,69 +1,108 @@
-/** What a program says about its cluster, and about a call. */
+/** The options of a client, and the options that all calls share. */
 
-import type { FailedAttempt } from "@kvorum/client";
+import type { ConnectionChange, FailedAttempt } from "@kvorum/client";
 
+/** Options for `new Etcd()`. */
 export interface EtcdOptions {
   /**
-   * `host:port`, `http://`, `https://`, `unix://` or `unixs://`, one or many; calls go to whichever
-   * answers. `https://` endpoints are spoken to with TLS; the others as well where `tls` is given, but
-   * for `http://` ones beside an `https://` one. Default `localhost:2379`.
+   * The members to connect to, as an array or a comma-separated string. Each is `host:port` or an `http://`,
+   * `https://`, `unix://` or `unixs://` URL; an HTTP URL may contain `user:password@`. Calls are spread over
+   * the members that respond. Default `localhost:2379`.
    */
   readonly endpoints?: string | readonly string[];
+  /** The user to authenticate as. Requires `password`. */
   readonly user?: string;
+  /** The password of `user`. */
   readonly password?: string;
-  /** Instead of user and password. */
+  /** An authentication token to send instead of `user` and `password`. */
   readonly token?: string;
+  /**
+   * TLS settings. Setting them enables TLS for all endpoints, even `http://` ones, unless the list also has
+   * an `https://` endpoint; in that case each URL's scheme decides.
+   */
   readonly tls?: EtcdTls;
-  /** A prefix for all keys, which this client neither sees nor leaves. */
+  /** A prefix that the client adds to every key that it sends and removes from every key that it returns. */
   readonly namespace?: string | Uint8Array;
-  /** For each call, connecting included; null waits forever. Default 5,000. */
+  /** The default timeout of a call in milliseconds, including connecting; null disables it. Default 5,000. */
   readonly timeoutMs?: number | null;
-  /** For each attempt to connect. Default 2,000. */
+  /** The timeout of each connection attempt in milliseconds. Default 2,000. */
   readonly connectTimeoutMs?: number;
-  /** A ping after this long without a byte while calls are open. Default 10,000, which is the least. */
+  /**
+   * Sends an HTTP/2 ping after this many milliseconds without data, while calls are open. The default and
+   * minimum is 10,000.
+   */
   readonly keepAliveMs?: number;
-  /** Told of each attempt of a call that failed, repeated ones included. */
+  /** Closes a connection if a ping gets no response within this many milliseconds. Default 5,000. */
+  readonly keepAliveTimeoutMs?: number;
+  /**
+   * The largest request that the client sends, in bytes. Default 2 MiB. The server has its own limit,
+   * `--max-request-bytes`.
+   */
+  readonly maxRequestBytes?: number;
+  /** Called for each failed attempt of a call, including attempts that are retried. */
   readonly onFailedAttempt?: (failed: FailedAttempt) => void;
-  /** Told of each call, those of leases and recipes included, but not of streams such as watches. */
+  /** Called for each call, including those of leases and recipes, but not for streams such as watches. */
   readonly onCall?: OnCall;
+  /**
+   * Called when an endpoint becomes connected, disconnected or unresponsive. The client connects on demand,
+   * so an idle client does not reconnect until its next call.
+   */
+  readonly onConnectionChange?: (change: ConnectionChange) => void;
 }
 
 /**
- * PEM texts or bytes. Each connection reads them again, so that a getter can give a certificate that was
- * renewed: `get cert() { return readFileSync("client.crt"); }`.
+ * TLS settings. Each new connection reads them again, so a getter can supply a renewed certificate:
+ * `get cert() { return readFileSync("client.crt"); }`.
  */
 export interface EtcdTls {
-  /** Authorities; without them the system's count. */
+  /** The CA certificates to trust, in PEM format. Default: the CAs that Node.js trusts. */
   readonly ca?: string | Uint8Array;
-  /** The client's certificate and key, both or none. */
+  /** The client certificate in PEM format. Requires `key`. */
   readonly cert?: string | Uint8Array;
+  /** The private key of `cert` in PEM format. */
   readonly key?: string | Uint8Array;
-  /** The name that the server's certificate must carry, where it is not the endpoint's. */
+  /** The name that the server's certificate must match. Default: the host of the endpoint. */
   readonly serverName?: string;
-  /** False accepts any certificate. */
+  /** Set to false to accept any server certificate, which allows man-in-the-middle attacks. */
   readonly rejectUnauthorized?: boolean;
 }
 
-/** Called when a call begins; what it returns is called with its end. */
+/**
+ * A hook for metrics and tracing. It is called with the gRPC method when a call starts, and may return a
+ * function that is called when the call finishes.
+ */
 export type OnCall = (call: { readonly method: string }) => ((end: CallEnd) => void) | undefined;
 
+/** The outcome of a call, as reported to an `OnCall` hook. */
 export interface CallEnd {
-  /** Null: it succeeded. */
+  /** The error of the call, or null if it succeeded. */
   readonly error: unknown;
 }
 
-/** What every call takes. */
+/** Options that every call accepts. */
 export interface CallOptions {
-  /** Ends the call; it then rejects with a ClientError `ContextCanceled`. */
+  /** Cancels the call, which then rejects with a `ClientError` whose code is `ContextCanceled`. */
   readonly signal?: AbortSignal;
-  /** In place of the client's. */
+  /** Overrides the client's timeout for this call, in milliseconds; null disables it. */
   readonly timeoutMs?: number | null;
 }
 
-/** What a call takes that waits for others. */
+/** Options for calls that wait for other clients, such as acquiring a lock. */
 export interface WaitOptions {
-  /** Gives up waiting: the wait rejects with the signal's reason, or with `ContextCanceled`. */
+  /** Cancels the wait, which then rejects with the signal's reason or with `ContextCanceled`. */
   readonly signal?: AbortSignal;
-  /** Gives up after so long, with `ContextDeadlineExceeded`. By default it waits as long as it takes. */
+  /** Rejects with `ContextDeadlineExceeded` after this many milliseconds. Default: no timeout. */
   readonly timeoutMs?: number | null;
+}
+
+/**
+ * Returns only `signal` and `timeoutMs`, for passing options on to another public call.
+ *
+ * @internal
+ */
+export function callOptions({ signal, timeoutMs }: CallOptions): CallOptions {
+  return {
+    ...(signal === undefined ? {} : { signal }),
+    ...(timeoutMs === undefined ? {} : { timeoutMs }),
+  };
 }

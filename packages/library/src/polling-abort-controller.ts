@@ -1,21 +1,21 @@
 /**
- * An AbortController whose signal first looks whether it should be aborted when it is asked. Who has kept the
- * signal gets the truth as well, and who only listens is told as ever.
+ * Returns an AbortController that runs `check` whenever `signal.aborted` or `throwIfAborted()` is used, so that
+ * an expired lease is noticed before its timer fires. Abort listeners work as usual.
  */
-export function pollingAbortController(look: () => void): AbortController {
+export function pollingAbortController(check: () => void): AbortController {
   const controller = new AbortController();
   const { signal } = controller;
   const { prototype } = AbortSignal;
   Object.defineProperties(signal, {
     aborted: {
       get: (): unknown => {
-        look();
+        check();
         return Reflect.get(prototype, "aborted", signal);
       },
     },
     throwIfAborted: {
       value: (): void => {
-        look();
+        check();
         prototype.throwIfAborted.call(signal);
       },
     },

@@ -1,9 +1,7 @@
-/**
- * Keys and values of a cluster, seen through a namespace and a codec. `namespace()`, `json()` and the
- * like give another view over the same connections.
- */
+/** The key-value API: one view of a cluster's keys, through a namespace and a codec. */
 
 import type { Clock, Timers } from "@kvorum/base";
+import { checkArgument, checkOptions, must } from "@kvorum/base/options";
 import {
   type Client,
   ClientError,
@@ -16,12 +14,15 @@ import {
 import type { Init, mvccpb } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import { type AtomicView, doAtomically } from "./atomic-work.ts";
-import { bytesCodec, type Codec, jsonCodec, textCodec, wrongType } from "./codecs.ts";
+import { bytesCodec, type Codec, guardedCodec, jsonCodec, textCodec } from "./codecs.ts";
 import { Entry } from "./entry.ts";
+import { jsonSafe } from "./json-safe.ts";
 import type { Key, KeyRange, KeySpace } from "./keys.ts";
 import { Lease } from "./lease.ts";
-import { DEFAULT_PAGE_KEYS, MAX_UPDATE_ATTEMPTS } from "./limits.ts";
-import type { CallOptions } from "./options.ts";
+import { type LeaseInfo, type LeaseInfoOptions, readLeaseInfo } from "./lease-info.ts";
+import { DEFAULT_PAGE_KEYS, LEASE_LOOKUPS, MAX_UPDATE_ATTEMPTS } from "./limits.ts";
+import { type CallOptions, callOptions } from "./options.ts";
+import * as schemas from "./schemas.ts";
 import {
   type LeaseReference,
   leaseId,
@@ -31,54 +32,73 @@ import {
 } from "./transaction.ts";
 import { Watch, type WatchOptions } from "./watch.ts";
 
+/** Options for reads. */
 export interface ReadOptions extends CallOptions {
-  /** As things stood at this revision. */
+  /** Reads the state at this revision. Default: the latest. */
   readonly revision?: number;
-  /** Answer from the member's own state, which may be old, without asking the others. */
+  /** Reads from one member without consulting a quorum. This is faster, but the data may be stale. */
   readonly serializable?: boolean;
 }
 
+/** Options for `getAll()` and `list()`. */
 export interface ListOptions extends ReadOptions {
+  /** The maximum number of entries. Default 0, which means no limit. */
   readonly limit?: number;
-  /** Default: keys ascending. */
+  /** The order of the entries. Default: by key, ascending. */
   readonly sort?: { readonly by: SortTarget; readonly order?: "ascending" | "descending" };
-  /** Without values, which are then empty. */
+  /** Omits the values; `valueBytes` of each entry is empty. */
   readonly keysOnly?: boolean;
-  /** Only entries last changed, or created, within these revisions, bounds included. */
+  /** Returns only entries that were last written at or after this revision. */
   readonly minRevision?: number;
+  /** Returns only entries that were last written at or before this revision. */
   readonly maxRevision?: number;
+  /** Returns only entries that were created at or after this revision. */
   readonly minCreateRevision?: number;
+  /** Returns only entries that were created at or before this revision. */
   readonly maxCreateRevision?: number;
 }
 
 type SortTarget = "key" | "value" | "version" | "createRevision" | "revision";
 
+/** The result of `list()`. */
 export interface Listing<Value> {
+  /** The entries that matched. */
   readonly entries: readonly Entry<Value>[];
-  /** Watch from the next one to miss nothing. */
+  /** The store's revision at the time of the read. Watch from `revision + 1` to miss no change. */
   readonly revision: number;
-  /** Keys in the range, whatever limit and filters left out. */
+  /** The number of keys in the range, regardless of `limit` and revision filters. */
   readonly count: number;
-  /** The limit left some out. */
+  /** True if `limit` cut off further entries. */
   readonly more: boolean;
 }
 
+/** Options for `put()`, `create()` and `replace()`. */
 export interface PutOptions extends CallOptions {
-  /** The key ends with it. */
+  /** Attaches the key to a lease. The key is deleted when the lease expires or is revoked. */
   readonly lease?: LeaseReference;
+  /**
+   * Deletes the key after this many seconds, by attaching it to a new lease that is not renewed. The value
+   * is rounded up to whole seconds and to the server's minimum (2 by default). Excludes `lease`.
+   */
+  readonly ttlSeconds?: number;
 }
 
+/** The result of a successful write. */
 export interface Written {
-  /** Of the write. */
+  /** The revision of the write. */
   readonly revision: number;
 }
 
-/** What all views of a client share. */
+/** The state that all views of one client share. */
 export interface Shared {
   readonly client: Client;
   readonly ports: { readonly clock: Clock; readonly timers: Timers };
 }
 
+/**
+ * A view of a cluster's keys, through a namespace and a codec. `Etcd` is the root view; `namespace()`,
+ * `json()` and similar methods return other views that share its connections.
+ */
 export class Store<Value = string> {
   readonly #shared: Shared;
   readonly #keys: KeySpace;
@@ -95,82 +115,80 @@ export class Store<Value = string> {
 
   // Views ------------------------------------------------------------------------------------
 
-  /** Only keys that begin so, and without it: `namespace("app/")` knows `app/users` as `users`. */
+  /** Returns a view of the keys under `prefix`. In `namespace("app/")`, the key `app/users` is `users`. */
   namespace(prefix: Key): Store<Value> {
     return new Store(this.#shared, this.#keys.below(prefix), this.#codec);
   }
 
-  /** Values as text, which is the default. */
+  /** Returns a view whose values are UTF-8 strings, which is the default. */
   text(): Store<string> {
-    return this.values(textCodec);
+    return new Store(this.#shared, this.#keys, textCodec);
   }
 
-  /** Values as bytes. */
+  /** Returns a view whose values are raw bytes. */
   bytes(): Store<Uint8Array> {
-    return this.values(bytesCodec);
+    return new Store(this.#shared, this.#keys, bytesCodec);
   }
 
-  /** Values as JSON. What is read is taken to be a `Json`. */
+  /**
+   * Returns a view whose values are JSON. Stored values are not validated against the type `Json`. Writing
+   * a value that contains a Promise, Map, Set, NaN or Infinity is a TypeError, because JSON would lose it.
+   */
   json<Json = unknown>(): Store<Json> {
-    return this.values(jsonCodec<Json>());
+    return new Store(this.#shared, this.#keys, jsonCodec<Json>());
   }
 
-  /** Values by a codec of your own. */
+  /** Returns a view whose values are converted by a custom codec. */
   values<Other>(codec: Codec<Other>): Store<Other> {
-    return new Store(this.#shared, this.#keys, codec);
+    return new Store(this.#shared, this.#keys, guardedCodec(codec));
   }
 
   // Keys and values --------------------------------------------------------------------------
 
-  /** The value, or null without one. */
+  /** Returns the value of a key, or null if the key does not exist. */
   async get(key: Key, options: ReadOptions = {}): Promise<Value | null> {
-    return (await this.entry(key, options))?.value ?? null;
+    checkOptions("get()", options, schemas.getSchema);
+    return (await this.#read(key, options))?.value ?? null;
   }
 
-  /** The value with its revisions, version and lease. */
+  /** Returns the value of a key with its revisions, version and lease, or null if the key does not exist. */
   async entry(key: Key, options: ReadOptions = {}): Promise<Entry<Value> | null> {
-    const answer = await this.#range({ key: this.#keys.key(key) }, options);
-    const found = answer.kvs[0];
-    return found === undefined ? null : this.#entry(found);
+    checkOptions("entry()", options, schemas.getSchema);
+    return await this.#read(key, options);
   }
 
-  /** All entries of a range. Large ranges are better read with `scan`. */
+  /** Returns the entries of a range, read in one request. Use `scan()` for large ranges. */
   async getAll(range: KeyRange, options: ListOptions = {}): Promise<readonly Entry<Value>[]> {
-    return (await this.list(range, options)).entries;
+    return (await this.#list("getAll()", range, options)).entries;
   }
 
-  /** The same with the revision at which it is true. */
-  async list(range: KeyRange, options: ListOptions = {}): Promise<Listing<Value>> {
-    const answer = await this.#range(
-      { ...this.#keys.range(range), ...listFields(options) },
-      options,
-    );
-    return {
-      entries: answer.kvs.map((one) => this.#entry(one)),
-      revision: answer.header?.revision ?? 0,
-      count: answer.count,
-      more: answer.more,
-    };
+  /** Returns the entries of a range, together with the revision and the total number of keys. */
+  list(range: KeyRange, options: ListOptions = {}): Promise<Listing<Value>> {
+    return this.#list("list()", range, options);
   }
 
-  /** Entry after entry in key order, all of one revision, read a page at a time. */
+  /**
+   * Iterates over a range of any size in key order. It reads `pageSize` entries per request (default 500),
+   * all from the same revision. `timeoutMs` applies to each request.
+   */
   async *scan(
     range: KeyRange,
     options: ReadOptions & { readonly pageSize?: number; readonly keysOnly?: boolean } = {},
   ): AsyncGenerator<Entry<Value>, void, void> {
+    checkOptions("scan()", options, schemas.scanSchema);
     const { pageSize = DEFAULT_PAGE_KEYS, keysOnly = false } = options;
     let { key, rangeEnd } = this.#keys.range(range);
     let revision = options.revision ?? 0;
     for (;;) {
       const request = { key, rangeEnd, limit: pageSize, keysOnly, revision };
       const page = await this.#range(request, options).catch((error: unknown) => {
-        // Another member than that of the first page, which is behind it.
+        // This page went to a member that lags behind the one that served the first page.
         const isBehind = error instanceof ClientError && error.code === "FutureRev";
         if (!isBehind || !options.serializable) throw error;
         return this.#range(request, { ...options, serializable: false });
       });
       revision ||= page.header?.revision ?? 0;
-      for (const found of page.kvs) yield this.#entry(found);
+      for (const found of page.kvs) yield this.#entry(found, keysOnly);
       const last = page.kvs.at(-1);
       if (!page.more || last === undefined) return;
       key = new Uint8Array(last.key.length + 1);
@@ -178,79 +196,78 @@ export class Store<Value = string> {
     }
   }
 
-  /** How many keys a range has. */
+  /** Returns the number of keys in a range. */
   async count(range: KeyRange, options: ReadOptions = {}): Promise<number> {
+    checkOptions("count()", options, schemas.countSchema);
     return (await this.#range({ ...this.#keys.range(range), countOnly: true }, options)).count;
   }
 
+  /** Writes a key. Without `lease` or `ttlSeconds` the key never expires, even if it had a lease before. */
   async put(key: Key, value: Value, options: PutOptions = {}): Promise<Written> {
-    const { lease } = options;
-    const request = {
-      key: this.#keys.key(key),
-      value: this.#codec.encode(value),
-      lease: lease === undefined ? 0n : leaseId(lease),
-    };
-    const answer = await this.#call(kv.put, request, options);
-    return { revision: answer.header?.revision ?? 0 };
+    checkOptions("put()", options, schemas.putSchema);
+    const request = { key: this.#keys.key(key), value: this.#codec.encode(value) };
+    const { lease, call } = await this.#leaseFor("put()", options);
+    const response = await this.#call(kv.put, { ...request, lease }, call);
+    return { revision: response.header?.revision ?? 0 };
   }
 
-  /** Resolves with whether there was such a key. */
+  /** Deletes a key. Returns false if the key did not exist. */
   async delete(key: Key, options: CallOptions = {}): Promise<boolean> {
-    const answer = await this.#call(kv.deleteRange, { key: this.#keys.key(key) }, options);
-    return answer.deleted > 0;
+    checkOptions("delete()", options, schemas.deleteSchema);
+    const response = await this.#call(kv.deleteRange, { key: this.#keys.key(key) }, options);
+    return response.deleted > 0;
   }
 
-  /** Resolves with the number of deleted keys. */
+  /** Deletes all keys in a range, and returns how many there were. */
   async deleteAll(range: KeyRange, options: CallOptions = {}): Promise<number> {
-    const answer = await this.#call(kv.deleteRange, this.#keys.range(range), options);
-    return answer.deleted;
+    checkOptions("deleteAll()", options, schemas.deleteAllSchema);
+    const response = await this.#call(kv.deleteRange, this.#keys.range(range), options);
+    return response.deleted;
   }
 
-  // Conditions -------------------------------------------------------------------------------
+  // Conditional writes -----------------------------------------------------------------------
 
-  /** Puts the key unless it exists. Null: it did, and nothing changed. */
+  /** Writes a key only if it does not exist. Returns null, and changes nothing, if it exists. */
   async create(key: Key, value: Value, options: PutOptions = {}): Promise<Written | null> {
-    return await this.#putIf({ key, exists: false }, key, value, options);
+    checkOptions("create()", options, schemas.createSchema);
+    return await this.#putIf("create()", key, value, 0, options);
   }
 
-  /** Puts the key if it was last changed at this revision. Null: it was not, and nothing changed. */
+  /**
+   * Writes a key only if its last write was at `options.revision` (compare-and-set). Otherwise returns
+   * null and changes nothing.
+   */
   async replace(
     key: Key,
     value: Value,
     options: PutOptions & { readonly revision: number },
   ): Promise<Written | null> {
-    return await this.#putIf({ key, revision: options.revision }, key, value, options);
-  }
-
-  async #putIf(
-    condition: { readonly key: Key } & ({ readonly exists: false } | { readonly revision: number }),
-    key: Key,
-    value: Value,
-    options: PutOptions,
-  ): Promise<Written | null> {
-    const lease = options.lease === undefined ? {} : { lease: options.lease };
-    const request = this.#transactions.encode({
-      if: [condition],
-      do: [{ put: key, value, ...lease }],
-    });
-    const answer = await this.#call(kv.txn, request, options);
-    return answer.succeeded ? { revision: answer.header?.revision ?? 0 } : null;
+    checkOptions("replace()", options, schemas.replaceSchema);
+    checkArgument("replace()", "revision", options.revision, must.count);
+    return await this.#putIf("replace()", key, value, options.revision, options);
   }
 
   /**
-   * Reads a value and writes what `change` makes of it, again and again until nobody else has written
-   * it meanwhile. The key keeps its lease. `change` gets null without a value; null deletes the key,
-   * undefined leaves everything as it is. Resolves with the value that the key then has.
+   * Reads a key, passes its value to `change` and writes the result. If another client writes the key in
+   * between, `change` is called again with the new value. The key keeps its lease.
+   *
+   * @param change - receives null if the key does not exist, and may be async. Return null to delete the
+   *   key, or undefined to leave it unchanged.
+   * @returns the value of the key after the update.
    */
   async update(
     key: Key,
-    change: (current: Value | null) => Value | null | undefined,
+    change: (
+      current: Value | null,
+    ) => Value | null | undefined | PromiseLike<Value | null | undefined>,
     options: CallOptions = {},
   ): Promise<Value | null> {
-    let entry = await this.entry(key, options);
+    checkOptions("update()", options, schemas.compoundSchema);
+    const call = callOptions(options);
+    let entry = await this.#read(key, call);
     for (let attempt = 0; attempt < MAX_UPDATE_ATTEMPTS; attempt++) {
       const current = entry === null ? null : entry.value;
-      const next = change(current);
+      const next = await change(current);
       if (next === undefined || (next === null && entry === null)) return current;
       const lease = entry?.lease == null ? {} : { lease: entry.lease };
       const outcome = await this.transaction(
@@ -259,17 +276,17 @@ export class Store<Value = string> {
           do: [next === null ? { delete: key } : { put: key, value: next, ...lease }],
           else: [{ get: key }],
         },
-        options,
+        call,
       );
       if (outcome.succeeded) return next;
       entry = outcome.results[0];
     }
-    throw new Error(`update: others changed the key ${MAX_UPDATE_ATTEMPTS} times meanwhile`);
+    throw new Error(`update(): failed after ${MAX_UPDATE_ATTEMPTS} conflicts with other writers`);
   }
 
   /**
-   * Reads and writes several keys as if nobody else did; see AtomicView. The work may run several
-   * times, so it should touch nothing but the view.
+   * Reads and writes several keys in isolation from other clients, and returns the result of `work`. After
+   * a conflict `work` runs again, so it should have no side effects outside the view.
    *
    * @example
    * await etcd.atomically(async (view) => {
@@ -278,15 +295,17 @@ export class Store<Value = string> {
    *   view.delete("first");
    * });
    */
-  atomically<Result>(
+  async atomically<Result>(
     work: (view: AtomicView<Value>) => Result | Promise<Result>,
     options: CallOptions = {},
   ): Promise<Result> {
-    return doAtomically(this, work, options);
+    checkOptions("atomically()", options, schemas.compoundSchema);
+    return await doAtomically(this, work, callOptions(options));
   }
 
   /**
-   * Does several things at once, or none of them.
+   * Tests the `if` conditions, then runs either the `do` or the `else` operations, all atomically. A failed
+   * condition is not an error; check `succeeded`.
    *
    * @example
    * const outcome = await etcd.transaction({
@@ -299,17 +318,22 @@ export class Store<Value = string> {
     spec: Spec,
     options: CallOptions = {},
   ): Promise<OutcomeOf<Spec, Value>> {
-    const answer = await this.#call(kv.txn, this.#transactions.encode(spec), options);
-    return this.#transactions.decode(spec, answer) as OutcomeOf<Spec, Value>;
+    checkOptions("transaction()", options, schemas.compoundSchema);
+    const response = await this.#call(kv.txn, this.#transactions.encode(spec), options);
+    return this.#transactions.decode(spec, response) as OutcomeOf<Spec, Value>;
   }
 
   // Watches and leases -----------------------------------------------------------------------
 
   /**
-   * Changes of a key or a range, from now on or from a revision. It starts when its loop does: to miss
-   * nothing that is written before, give `from`.
+   * Returns the changes of a key or range as an async iterable. The watch starts when the iteration does;
+   * set `from` to include earlier writes.
+   *
+   * @example
+   * for await (const change of etcd.watch({ prefix: "jobs/" })) console.log(change.type, change.key);
    */
   watch(selection: Key | KeyRange, options: WatchOptions = {}): Watch<Value> {
+    checkOptions("watch()", options, schemas.watchSchema);
     const { only } = options;
     return new Watch({
       client: this.#shared.client,
@@ -319,7 +343,7 @@ export class Store<Value = string> {
         prevKv: options.previous ?? false,
         progressNotify: true,
         filters:
-          only === undefined ? [] : [only === "put" ? pb.FilterType.NODELETE : pb.FilterType.NOPUT],
+          only == null ? [] : [only === "put" ? pb.FilterType.NODELETE : pb.FilterType.NOPUT],
       },
       signal: options.signal,
       keys: this.#keys,
@@ -327,19 +351,47 @@ export class Store<Value = string> {
     });
   }
 
-  /** A lease that renews itself until it is released, lost, or this process ends. */
-  lease(ttlSeconds: number, options: CallOptions = {}): Promise<Lease> {
+  /**
+   * Grants a lease that renews itself until it is released or lost, or the client is closed. For a key that
+   * should simply expire, use `put(key, value, { ttlSeconds })`.
+   */
+  async lease(ttlSeconds: number, options: CallOptions = {}): Promise<Lease> {
+    checkArgument("lease()", "ttlSeconds", ttlSeconds, must.positive);
+    checkOptions("lease()", options, schemas.grantSchema);
     const { client, ports } = this.#shared;
-    return Lease.grant(client, ports, ttlSeconds, options);
+    return await Lease.grant(client, ports, ttlSeconds, options);
   }
 
-  /** IDs of all leases. */
+  /** Returns the IDs of all leases in the cluster. */
   async leases(options: CallOptions = {}): Promise<readonly bigint[]> {
-    return (await this.#call(leases.leases, {}, options)).leases.map(({ ID }) => ID);
+    checkOptions("leases()", options, schemas.callSchema);
+    return jsonSafe((await this.#call(leases.leases, {}, options)).leases.map(({ ID }) => ID));
   }
 
-  /** Ends any lease and deletes its keys. */
+  /** Returns the remaining time to live of a lease, or null if it has expired or was revoked. */
+  async timeToLive(
+    lease: LeaseReference,
+    options: LeaseInfoOptions = {},
+  ): Promise<LeaseInfo | null> {
+    checkOptions("timeToLive()", options, schemas.leaseInfoSchema);
+    return await readLeaseInfo(this.#shared.client, this.#keys, leaseId(lease), options);
+  }
+
+  /** Returns all leases in the cluster with their time to live. This takes one request per lease. */
+  async listLeases(options: LeaseInfoOptions = {}): Promise<readonly LeaseInfo[]> {
+    checkOptions("listLeases()", options, schemas.leaseInfoSchema);
+    const ids = await this.leases(callOptions(options));
+    const found: LeaseInfo[] = [];
+    for (let at = 0; at < ids.length; at += LEASE_LOOKUPS) {
+      const batch = ids.slice(at, at + LEASE_LOOKUPS).map((id) => this.timeToLive(id, options));
+      for (const info of await Promise.all(batch)) if (info !== null) found.push(info);
+    }
+    return found;
+  }
+
+  /** Revokes any lease and deletes its keys. Rejects with `LeaseNotFound` if there is no such lease. */
   async revoke(lease: LeaseReference, options: CallOptions = {}): Promise<void> {
+    checkOptions("revoke()", options, schemas.callSchema);
     await this.#call(leases.revoke, { ID: leaseId(lease) }, options);
   }
 
@@ -355,22 +407,92 @@ export class Store<Value = string> {
     return this.#shared.ports;
   }
 
-  /** @internal */
+  /**
+   * Aborted when the client is closed.
+   *
+   * @internal
+   */
   get closing(): AbortSignal {
-    // Aborted when the client is closed: for what waits between calls.
     return this.#shared.client.closing;
   }
 
   /** @internal */
   recipeCalls(options: Omit<RecipeCallsOptions, "requireLeader">): ClientRecipeCalls {
-    // Their watches leave a member that is cut off from its leader.
+    // With waitsForLeader, watches leave a member that is cut off from the leader.
     return new ClientRecipeCalls(this.#shared.client, { ...options, waitsForLeader: true });
+  }
+
+  /**
+   * Grants a lease that is never renewed.
+   *
+   * @internal
+   */
+  async expiringLease(ttlSeconds: number, options: CallOptions): Promise<bigint> {
+    return (await this.#call(leases.grant, { TTL: Math.ceil(ttlSeconds) }, options)).ID;
   }
 
   // ------------------------------------------------------------------------------------------
 
-  #entry(found: mvccpb.KeyValue): Entry<Value> {
-    return new Entry(found, this.#keys, this.#codec);
+  async #read(key: Key, options: ReadOptions): Promise<Entry<Value> | null> {
+    const found = (await this.#range({ key: this.#keys.key(key) }, options)).kvs[0];
+    return found === undefined ? null : this.#entry(found, false);
+  }
+
+  async #list(name: string, range: KeyRange, options: ListOptions): Promise<Listing<Value>> {
+    checkOptions(name, options, schemas.listSchema);
+    const request = { ...this.#keys.range(range), ...listFields(name, options) };
+    const response = await this.#range(request, options);
+    return {
+      entries: response.kvs.map((one) => this.#entry(one, options.keysOnly ?? false)),
+      revision: response.header?.revision ?? 0,
+      count: response.count,
+      more: response.more,
+    };
+  }
+
+  /** Writes a key if its last write was at `revision`. A missing key has revision 0. */
+  async #putIf(
+    name: string,
+    key: Key,
+    value: Value,
+    revision: number,
+    options: PutOptions,
+  ): Promise<Written | null> {
+    const put = { key: this.#keys.key(key), value: this.#codec.encode(value) };
+    const { compare } = this.#transactions.encode({ if: [{ key, revision }] });
+    const { lease, call } = await this.#leaseFor(name, options);
+    const success = [{ requestPut: { ...put, lease } }];
+    const response = await this.#call(kv.txn, { compare, success }, call);
+    if (response.succeeded) return { revision: response.header?.revision ?? 0 };
+    if (options.ttlSeconds != null) {
+      // Repeated attempts must not pile up empty leases with a long TTL.
+      await this.#call(leases.revoke, { ID: lease }, call).catch(() => {
+        // The lease has no keys and expires by itself.
+      });
+    }
+    return null;
+  }
+
+  /** Returns the lease ID for a write (0 for none), and the options with the time that is left for it. */
+  async #leaseFor(
+    name: string,
+    options: PutOptions,
+  ): Promise<{ lease: bigint; call: CallOptions }> {
+    const { lease, ttlSeconds } = options;
+    if (ttlSeconds == null)
+      return { lease: lease === undefined ? 0n : leaseId(lease), call: options };
+    if (lease !== undefined)
+      throw new TypeError(`${name}: set either lease or ttlSeconds, not both`);
+    const { client, ports } = this.#shared;
+    const { timeoutMs = client.callTimeoutMs } = options;
+    const startMs = ports.clock.monotonicMs();
+    const granted = await this.expiringLease(ttlSeconds, options);
+    const leftMs = timeoutMs === null ? null : startMs + timeoutMs - ports.clock.monotonicMs();
+    return { lease: granted, call: { ...options, timeoutMs: leftMs } };
+  }
+
+  #entry(found: mvccpb.KeyValue, isKeyOnly: boolean): Entry<Value> {
+    return new Entry(found, this.#keys, this.#codec, isKeyOnly);
   }
 
   #range(request: Init<pb.RangeRequest>, options: ReadOptions): Promise<pb.RangeResponse> {
@@ -396,23 +518,22 @@ const sortTargets: Readonly<Record<SortTarget, number>> = {
   revision: pb.SortTarget.MOD,
 };
 
-function listFields(options: ListOptions): Init<pb.RangeRequest> {
-  const { sort } = options;
-  if (sort !== undefined && sortTargets[sort.by] === undefined) {
-    throw wrongType(`one of ${Object.keys(sortTargets).join(", ")} to sort by`, sort.by);
-  }
-  return {
+function listFields(name: string, options: ListOptions): Init<pb.RangeRequest> {
+  const fields = {
     limit: options.limit ?? 0,
     keysOnly: options.keysOnly ?? false,
     minModRevision: options.minRevision ?? 0,
     maxModRevision: options.maxRevision ?? 0,
     minCreateRevision: options.minCreateRevision ?? 0,
     maxCreateRevision: options.maxCreateRevision ?? 0,
-    ...(sort === undefined
-      ? {}
-      : {
-          sortTarget: sortTargets[sort.by],
-          sortOrder: sort.order === "descending" ? pb.SortOrder.DESCEND : pb.SortOrder.ASCEND,
-        }),
+  };
+  const { sort } = options;
+  if (sort === undefined) return fields;
+  checkOptions(`${name} sort`, sort, schemas.sortSchema);
+  checkArgument(`${name} sort`, "by", sort.by, schemas.sortSchema.options["by"]!);
+  return {
+    ...fields,
+    sortTarget: sortTargets[sort.by],
+    sortOrder: sort.order === "descending" ? pb.SortOrder.DESCEND : pb.SortOrder.ASCEND,
   };
 }

@@ -1,54 +1,148 @@
-/**
- * Transactions as plain objects: conditions, and what to do when all of them hold or when they do
- * not. Results have the types of the operations, in their order.
- */
+/** Transactions as plain objects, and their translation to and from etcd's messages. */
 
-import type { Init } from "@kvorum/proto";
+import type { Init, mvccpb } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import { type Codec, wrongType } from "./codecs.ts";
 import { Entry } from "./entry.ts";
-import type { Key, KeyRange, KeySpace } from "./keys.ts";
+import { absoluteKeyOf, type Key, type KeyRange, type KeySpace } from "./keys.ts";
+import { checkCondition, checkOperation, checkSpec, type Test } from "./transaction-checks.ts";
 
 type Comparison = "=" | "!=" | "<" | ">";
 
-/**
- * What must be true of a key. With a range as `key` it must be true of each key in it. The state
- * before the transaction counts, for nested ones too.
- */
-export type Condition<Value = string> = { readonly key: Key | KeyRange } & (
-  | { readonly exists: boolean }
-  | { readonly value: Value; readonly is?: Comparison }
-  /** Of the last change. */
-  | { readonly revision: number; readonly is?: Comparison }
-  | { readonly createRevision: number; readonly is?: Comparison }
-  /** Puts since the creation. */
-  | { readonly version: number; readonly is?: Comparison }
-  | { readonly lease: LeaseReference | null; readonly is?: "=" | "!=" }
-);
-
-/** A lease of this library, or the ID of any. */
-export type LeaseReference = bigint | { readonly id: bigint };
-
-export type Operation<Value = string> =
-  | { readonly get: Key }
-  | { readonly getAll: KeyRange; readonly limit?: number }
-  | {
-      readonly put: Key;
-      readonly value: Value;
-      readonly lease?: LeaseReference;
-      /** Gives the entry that was there before. */
-      readonly previous?: boolean;
-    }
-  | { readonly delete: Key | KeyRange; readonly previous?: boolean }
-  | { readonly transaction: TransactionSpec<Value> };
-
-export interface TransactionSpec<Value = string> {
-  /** All of them must hold. Without any the transaction always succeeds. */
-  readonly if?: readonly Condition<Value>[];
-  readonly do?: readonly Operation<Value>[];
-  readonly else?: readonly Operation<Value>[];
+/** No value has this type. It turns a common wrong name into a compile error that shows the right one. */
+interface UseInstead<Name extends string> {
+  readonly useInstead: Name;
 }
 
+interface ConditionMistakes {
+  /** @deprecated Not supported. Use `is`. */
+  readonly op?: UseInstead<"is">;
+  /** @deprecated Not supported. Use `is`. */
+  readonly operator?: UseInstead<"is">;
+  /** @deprecated Not supported. Use `revision`. */
+  readonly modRevision?: UseInstead<"revision">;
+  /** @deprecated Not supported. Use `key: { prefix }`. */
+  readonly prefix?: UseInstead<"key: { prefix }">;
+}
+
+interface OperationMistakes {
+  /** @deprecated Not supported. Use `lease`. */
+  readonly ttl?: UseInstead<"lease">;
+  /** @deprecated Not supported. Use `lease`. */
+  readonly ttlSeconds?: UseInstead<"lease">;
+  /** @deprecated Not supported. Pass a range, as in `delete: { prefix }`. */
+  readonly prefix?: UseInstead<"a range such as { prefix }">;
+}
+
+/**
+ * A test of a key, or of every key in a range, for the `if` of a transaction. If a condition has several
+ * tests, all of them must pass, and `is` applies to each of them except `exists`. Conditions see the state
+ * before the transaction, even in a nested transaction.
+ */
+export type Condition<Value = string> = {
+  /** The key or range to test. */
+  readonly key: Key | KeyRange;
+} & (
+  | {
+      /** Whether the key must exist or must not exist. */
+      readonly exists: boolean;
+    }
+  | {
+      /** Compares the encoded value byte by byte. Always fails for a missing key, even with `"!="`. */
+      readonly value: Value;
+      /** The comparison, with the stored value on its left. Default `"="`. */
+      readonly is?: Comparison;
+    }
+  | {
+      /** Compares the revision of the last write, which is 0 for a missing key. */
+      readonly revision: number;
+      /** The comparison, with the stored revision on its left. Default `"="`. */
+      readonly is?: Comparison;
+    }
+  | {
+      /** Compares the revision at which the key was created, which is 0 for a missing key. */
+      readonly createRevision: number;
+      /** The comparison, with the stored revision on its left. Default `"="`. */
+      readonly is?: Comparison;
+    }
+  | {
+      /** Compares the number of writes since the key was created, which is 0 for a missing key. */
+      readonly version: number;
+      /** The comparison, with the stored version on its left. Default `"="`. */
+      readonly is?: Comparison;
+    }
+  | {
+      /** Compares the lease that the key is attached to; null means no lease. */
+      readonly lease: LeaseReference | null;
+      /** The comparison. Default `"="`. */
+      readonly is?: "=" | "!=";
+    }
+) &
+  ConditionMistakes;
+
+/** A `Lease`, or the ID of any lease. */
+export type LeaseReference = bigint | { readonly id: bigint };
+
+/** One step of a transaction: exactly one of `get`, `getAll`, `put`, `delete` and `transaction`. */
+export type Operation<Value = string> = (
+  | {
+      /** The key to read. The result is its entry, or null. */
+      readonly get: Key;
+    }
+  | {
+      /** The range to read. The result is its entries, in key order. */
+      readonly getAll: KeyRange;
+      /** The maximum number of entries; 0 means no limit. */
+      readonly limit?: number;
+    }
+  | {
+      /** The key to write. */
+      readonly put: Key;
+      /** The value to write. */
+      readonly value: Value;
+      /** The lease to attach the key to. */
+      readonly lease?: LeaseReference;
+      /** Includes the overwritten entry in the result. */
+      readonly previous?: boolean;
+    }
+  | {
+      /** The key or range to delete. The result has the number of deleted keys. */
+      readonly delete: Key | KeyRange;
+      /** Includes the deleted entries in the result. */
+      readonly previous?: boolean;
+    }
+  | {
+      /** A nested transaction. The result is its outcome. */
+      readonly transaction: TransactionSpec<Value>;
+    }
+) &
+  OperationMistakes;
+
+/** A transaction: conditions, and the operations to run if they pass or fail. */
+export interface TransactionSpec<Value = string> {
+  /** The conditions, all of which must pass. Without conditions, the transaction always succeeds. */
+  readonly if?: readonly Condition<Value>[];
+  /** The operations to run if all conditions pass. */
+  readonly do?: readonly Operation<Value>[];
+  /** The operations to run if a condition fails. */
+  readonly else?: readonly Operation<Value>[];
+  /** @deprecated Not supported. Use `if`. */
+  readonly compare?: UseInstead<"if">;
+  /** @deprecated Not supported. Use `if`. */
+  readonly when?: UseInstead<"if">;
+  /** @deprecated Not supported. Use `if`. */
+  readonly conditions?: UseInstead<"if">;
+  /** @deprecated Not supported. Use `do`. */
+  readonly then?: UseInstead<"do">;
+  /** @deprecated Not supported. Use `do`. */
+  readonly success?: UseInstead<"do">;
+  /** @deprecated Not supported. Use `do`. */
+  readonly operations?: UseInstead<"do">;
+  /** @deprecated Not supported. Use `else`. */
+  readonly failure?: UseInstead<"else">;
+}
+
+/** The result type of one transaction operation. */
 export type ResultOf<Op, Value> = Op extends { readonly get: unknown }
   ? Entry<Value> | null
   : Op extends { readonly getAll: unknown }
@@ -65,22 +159,44 @@ type ResultsOf<Ops, Value> = Ops extends readonly unknown[]
   ? { readonly [At in keyof Ops]: ResultOf<Ops[At], Value> }
   : readonly [];
 
-/** `succeeded` tells which branch ran, and so which results there are. */
+/** The result type of a transaction. Checking `succeeded` narrows `results` to the branch that ran. */
 export type OutcomeOf<Spec, Value> =
   | {
+      /** True if all conditions passed and the `do` operations ran. */
       readonly succeeded: true;
+      /** The result of each operation that ran, in order. */
       readonly results: Spec extends { readonly do: infer Ops }
         ? ResultsOf<Ops, Value>
         : readonly [];
     }
   | {
+      /** False if a condition failed and the `else` operations ran. */
       readonly succeeded: false;
+      /** The result of each operation that ran, in order. */
       readonly results: Spec extends { readonly else: infer Ops }
         ? ResultsOf<Ops, Value>
         : readonly [];
     };
 
-/** Operations and their results in the terms of one view of the store. */
+/** A condition with every test, of which checkCondition() reports those that are present. */
+interface AllTests<Value> {
+  readonly exists: boolean;
+  readonly value: Value;
+  readonly revision: number;
+  readonly createRevision: number;
+  readonly version: number;
+  readonly lease: LeaseReference | null;
+  readonly is?: Comparison;
+}
+
+const comparisonResults: Readonly<Record<Comparison, number>> = {
+  "=": pb.CompareResult.EQUAL,
+  "!=": pb.CompareResult.NOT_EQUAL,
+  "<": pb.CompareResult.LESS,
+  ">": pb.CompareResult.GREATER,
+};
+
+/** Encodes transactions and decodes their results for one namespace and codec. */
 export class TransactionCoder<Value> {
   readonly #keys: KeySpace;
   readonly #codec: Codec<Value>;
@@ -91,8 +207,9 @@ export class TransactionCoder<Value> {
   }
 
   encode(spec: TransactionSpec<Value>): Init<pb.TxnRequest> {
+    checkSpec(spec);
     return {
-      compare: (spec.if ?? []).map((condition) => this.#condition(condition)),
+      compare: (spec.if ?? []).flatMap((condition) => this.#condition(condition)),
       success: (spec.do ?? []).map((operation) => this.#operation(operation)),
       failure: (spec.else ?? []).map((operation) => this.#operation(operation)),
     };
@@ -109,41 +226,43 @@ export class TransactionCoder<Value> {
     };
   }
 
-  #condition(condition: Condition<Value>): Init<pb.Compare> {
-    const keys = this.#keys.selection(condition.key);
-    if ("exists" in condition) {
-      return {
-        ...keys,
-        target: pb.CompareTarget.VERSION,
-        result: condition.exists ? pb.CompareResult.GREATER : pb.CompareResult.EQUAL,
-        version: 0n,
-      };
+  #condition(condition: Condition<Value>): Init<pb.Compare>[] {
+    const tests = checkCondition(condition);
+    const absolute = absoluteKeyOf(condition.key);
+    const keys = absolute === undefined ? this.#keys.selection(condition.key) : { key: absolute };
+    const all = condition as object as AllTests<Value>;
+    return tests.map((test) => ({ ...keys, ...this.#test(test, all) }));
+  }
+
+  #test(test: Test, condition: AllTests<Value>): Init<pb.Compare> {
+    const { CREATE, LEASE, MOD, VALUE, VERSION } = pb.CompareTarget;
+    const result = comparisonResults[condition.is ?? "="];
+    switch (test) {
+      case "exists":
+        return {
+          result: comparisonResults[condition.exists ? ">" : "="],
+          target: VERSION,
+          version: 0n,
+        };
+      case "value":
+        return { result, target: VALUE, value: this.#codec.encode(condition.value) };
+      case "revision":
+        return { result, target: MOD, modRevision: BigInt(condition.revision) };
+      case "createRevision":
+        return { result, target: CREATE, createRevision: BigInt(condition.createRevision) };
+      case "version":
+        return { result, target: VERSION, version: BigInt(condition.version) };
+      case "lease":
+        return {
+          result,
+          target: LEASE,
+          lease: condition.lease === null ? 0n : leaseId(condition.lease),
+        };
     }
-    const result = comparisonResult(condition.is ?? "=");
-    if ("value" in condition) {
-      const value = this.#codec.encode(condition.value);
-      return { ...keys, result, target: pb.CompareTarget.VALUE, value };
-    }
-    if ("revision" in condition) {
-      const modRevision = counter(condition.revision);
-      return { ...keys, result, target: pb.CompareTarget.MOD, modRevision };
-    }
-    if ("createRevision" in condition) {
-      const createRevision = counter(condition.createRevision);
-      return { ...keys, result, target: pb.CompareTarget.CREATE, createRevision };
-    }
-    if ("version" in condition) {
-      const version = counter(condition.version);
-      return { ...keys, result, target: pb.CompareTarget.VERSION, version };
-    }
-    if ("lease" in condition) {
-      const lease = condition.lease === null ? 0n : leaseId(condition.lease);
-      return { ...keys, result, target: pb.CompareTarget.LEASE, lease };
-    }
-    throw wrongType("a condition such as { key, exists: true }", condition);
   }
 
   #operation(operation: Operation<Value>): Init<pb.RequestOp> {
+    checkOperation(operation);
     if ("get" in operation) return { requestRange: { key: this.#keys.key(operation.get) } };
     if ("getAll" in operation) {
       const { getAll, limit = 0 } = operation;
@@ -165,13 +284,11 @@ export class TransactionCoder<Value> {
       const keys = this.#keys.selection(operation.delete);
       return { requestDeleteRange: { ...keys, prevKv: previous } };
     }
-    if ("transaction" in operation) return { requestTxn: this.encode(operation.transaction) };
-    throw wrongType("an operation such as { put: key, value }", operation);
+    return { requestTxn: this.encode(operation.transaction) };
   }
 
   #result(operation: Operation<Value>, response: pb.ResponseOp): unknown {
-    const entry = (kv: ConstructorParameters<typeof Entry>[0]): Entry<Value> =>
-      new Entry(kv, this.#keys, this.#codec);
+    const entry = (kv: mvccpb.KeyValue): Entry<Value> => new Entry(kv, this.#keys, this.#codec);
     if ("get" in operation) {
       const kv = response.responseRange?.kvs[0];
       return kv === undefined ? null : entry(kv);
@@ -189,25 +306,7 @@ export class TransactionCoder<Value> {
   }
 }
 
-function comparisonResult(is: Comparison): number {
-  switch (is) {
-    case "=":
-      return pb.CompareResult.EQUAL;
-    case "!=":
-      return pb.CompareResult.NOT_EQUAL;
-    case "<":
-      return pb.CompareResult.LESS;
-    case ">":
-      return pb.CompareResult.GREATER;
-  }
-  throw wrongType('one of "=", "!=", "<" and ">"', is);
-}
-
-function counter(value: number): bigint {
-  if (Number.isSafeInteger(value)) return BigInt(value);
-  throw wrongType("a whole number", value);
-}
-
+/** Returns the ID of a lease. */
 export function leaseId(lease: LeaseReference): bigint {
   const id = typeof lease === "object" && lease !== null ? lease.id : lease;
   if (typeof id === "bigint") return id;

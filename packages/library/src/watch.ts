@@ -1,11 +1,9 @@
-/**
- * Changes of keys as an async iterable: each once, in order, across broken connections. A reader
- * that is slow slows its own stream and loses nothing.
- */
+/** Watches as async iterables. */
 
 import {
   allowManyListeners,
   type Client,
+  shareIdentity,
   WatchConnection,
   type WatchRequest,
 } from "@kvorum/client";
@@ -13,83 +11,124 @@ import type { etcdserverpb as pb } from "@kvorum/proto";
 import * as mvccpb from "@kvorum/proto/mvccpb";
 import { clientClosed } from "./client-closed.ts";
 import type { Codec } from "./codecs.ts";
-import { Entry } from "./entry.ts";
+import { defineKey, Entry, printableKey } from "./entry.ts";
 import type { KeySpace } from "./keys.ts";
 
+/** Options for `Store.watch()`. */
 export interface WatchOptions {
-  /** Begin with the changes of this revision; by default with the next one. */
+  /** The first revision to report, which may be in the past. Default: the next revision. */
   readonly from?: number;
-  /** Give each change with the entry that was there before. */
+  /** Includes the overwritten or deleted entry in each change, as `previous`. */
   readonly previous?: boolean;
-  /** Leave out one kind of change. */
+  /** Reports only this type of change. */
   readonly only?: "put" | "delete";
-  /** Ends the iteration without an error. */
+  /** Stops the watch. The iteration finishes without an error. */
   readonly signal?: AbortSignal;
 }
 
-/** A key was created or got a new value. */
+/** A watch event for a key that was created or updated. */
 export class PutChange<Value = string> {
+  /** Distinguishes this event from a `DeleteChange`. */
   readonly type = "put";
+  /**
+   * The key, relative to the namespace.
+   *
+   * @throws ValueError if the key is not valid UTF-8; use `entry.keyBytes` instead.
+   */
+  declare readonly key: string;
+  /**
+   * The new value.
+   *
+   * @throws ValueError if the codec cannot decode it; use `entry.valueBytes` instead.
+   */
+  declare readonly value: Value;
+  /** The revision of the write. */
+  readonly revision: number;
+  /** True if this write created the key. */
+  readonly isNew: boolean;
+  /** The new entry, with its version and lease. */
   readonly entry: Entry<Value>;
-  /** Null for a new key, without the option `previous`, or where it is compacted. */
+  /** The overwritten entry if the watch has `previous: true`. Null for a new key or after a compaction. */
   readonly previous: Entry<Value> | null;
 
   /** @internal */
   constructor(entry: Entry<Value>, previous: Entry<Value> | null) {
+    this.revision = entry.revision;
+    this.isNew = entry.createRevision === entry.revision;
     this.entry = entry;
     this.previous = previous;
+    defineKey(this, entry.keyBytes);
+    Object.defineProperty(this, "value", { get: valueOfChange, enumerable: true });
   }
 
-  get key(): string {
-    return this.entry.key;
+  /** Returns the change as plain data, for `JSON.stringify()` and `console.log()`. */
+  toJSON(): object {
+    const { type, revision, isNew, entry, previous } = this;
+    const { key, value } = entry.toJSON() as { key: string; value: unknown };
+    return { type, key, value, revision, isNew, entry, previous };
   }
 
-  get value(): Value {
-    return this.entry.value;
-  }
-
-  get revision(): number {
-    return this.entry.revision;
-  }
-
-  get isNew(): boolean {
-    return this.entry.createRevision === this.entry.revision;
+  [Symbol.for("nodejs.util.inspect.custom")](): object {
+    return this.toJSON();
   }
 }
 
-/** A key was deleted, by a request or with its lease. */
+function valueOfChange(this: PutChange<unknown>): unknown {
+  return this.entry.value;
+}
+
+/** A watch event for a key that was deleted, either explicitly or because its lease expired. */
 export class DeleteChange<Value = string> {
+  /** Distinguishes this event from a `PutChange`. */
   readonly type = "delete";
+  /**
+   * The key, relative to the namespace.
+   *
+   * @throws ValueError if the key is not valid UTF-8; use `keyBytes` instead.
+   */
+  declare readonly key: string;
+  /** The key as bytes, relative to the namespace. */
+  readonly keyBytes: Uint8Array;
+  /** The revision of the deletion. */
   readonly revision: number;
+  /** The deleted entry if the watch has `previous: true`. Null after a compaction. */
   readonly previous: Entry<Value> | null;
-  readonly #entry: Entry<Value>;
 
   /** @internal */
   constructor(entry: Entry<Value>, previous: Entry<Value> | null) {
-    this.#entry = entry;
+    this.keyBytes = entry.keyBytes;
     this.revision = entry.revision;
     this.previous = previous;
+    defineKey(this, entry.keyBytes);
   }
 
-  get key(): string {
-    return this.#entry.key;
-  }
-
-  get keyBytes(): Uint8Array {
-    return this.#entry.keyBytes;
+  /** Returns the change as plain data, for `JSON.stringify()`. */
+  toJSON(): object {
+    const { type, revision, previous } = this;
+    return { type, key: printableKey(this.keyBytes), revision, previous };
   }
 }
 
+/** One event of a watch. Check `type` to distinguish a put from a delete. */
 export type Change<Value = string> = PutChange<Value> | DeleteChange<Value>;
 
-/** What one revision changed; without changes it only says how far the watch has come. */
+/** The changes of one revision. Without changes, it is a progress notification. */
 export interface RevisionChanges<Value = string> {
+  /** The revision up to which the watch has now reported every change. */
   readonly revision: number;
+  /** The changes of this revision, in the order of their operations. */
   readonly changes: readonly Change<Value>[];
 }
 
-/** The history that a watch needs was compacted. Read the keys again and watch from there. */
+/**
+ * Thrown by a watch when the revisions that it needs have been compacted. Read the keys again and watch from
+ * that revision, or use a `LiveMap`, which does so automatically.
+ */
 export class CompactedError extends Error {
+  static {
+    shareIdentity(CompactedError, "CompactedError");
+  }
+
   override readonly name = "CompactedError";
   /** The oldest revision that can still be watched. */
   readonly compactRevision: number;
@@ -101,21 +140,32 @@ export class CompactedError extends Error {
 }
 
 /**
- * An old member has said how far it is, with changes from before perhaps on their way: only reading the
- * keys again shows their state.
+ * An old etcd version sent a progress notification that earlier events may still follow. The caller must read
+ * the keys again to know their state.
  *
  * @internal
  */
 export class UnsureProgressError extends Error {
+  static {
+    shareIdentity(UnsureProgressError, "UnsureProgressError");
+  }
+
   override readonly name = "UnsureProgressError";
 }
 
-/** The server refused or ended a watch for good. */
+/** Thrown by a watch that the server has rejected or canceled, for example for lack of permission. */
 export class WatchRefusedError extends Error {
+  static {
+    shareIdentity(WatchRefusedError, "WatchRefusedError");
+  }
+
   override readonly name = "WatchRefusedError";
 }
 
-/** Iterate it once; leaving the loop ends the watch. */
+/**
+ * The changes of a key or range; see `Store.watch()`. Each change is reported once and in order, even across
+ * reconnects, and a slow reader loses none. Iterate over it once; leaving the loop cancels the watch.
+ */
 export class Watch<Value> implements AsyncIterable<Change<Value>> {
   readonly #client: Client;
   readonly #request: WatchRequest;
@@ -140,7 +190,7 @@ export class Watch<Value> implements AsyncIterable<Change<Value>> {
   }
 
   /**
-   * One change after the other.
+   * Iterates over the changes one at a time.
    *
    * @throws CompactedError, WatchRefusedError, ClientError
    */
@@ -149,13 +199,13 @@ export class Watch<Value> implements AsyncIterable<Change<Value>> {
   }
 
   /**
-   * The changes of one transaction together, and now and then the current revision without
-   * changes: what was seen up to there is complete.
+   * Iterates over the changes grouped by revision, so that those of one transaction arrive together. It also
+   * yields occasional progress notifications, which have no changes.
    */
   async *revisions(): AsyncGenerator<RevisionChanges<Value>, void, void> {
     const signal = this.#signal;
     if (signal?.aborted) return;
-    // A stream of its own: a slow reader holds up nobody else.
+    // Each watch has a dedicated stream, so that a slow reader does not block other watches.
     const connection = new WatchConnection(this.#client, {
       requireLeader: true,
       waitsForLeader: true,
@@ -183,8 +233,8 @@ export class Watch<Value> implements AsyncIterable<Change<Value>> {
 
   /** @internal */
   requestProgress(): void {
-    // Has revisions() tell soon how far it has come, unless the server is busy with the watch; or throw
-    // an UnsureProgressError.
+    // Makes revisions() yield a progress notification or throw an UnsureProgressError. The server ignores
+    // the request while the watch is catching up.
     this.#connection?.requestProgress();
   }
 

@@ -12,7 +12,7 @@ import {
   QUEUE_PAGE_ITEMS,
   RENEWAL_RETRY_MS,
 } from "../limits.ts";
-import type { CallOptions } from "../options.ts";
+import { type CallOptions, callOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import { CompactedError } from "../watch.ts";
 import { joinSignals } from "./joined-signal.ts";
@@ -62,13 +62,16 @@ export class Queue<Value = string> {
       throw new TypeError(`a priority is a whole number from 0 to ${MAX_PRIORITY}`);
     }
     // Larger than the same number of every push that was acknowledged before this one began.
-    const { revision } = await this.#items.list({ prefix: "-" }, { ...options, limit: 1 });
+    const { revision } = await this.#items.list(
+      { prefix: "-" },
+      { ...callOptions(options), limit: 1 },
+    );
     const parts = [
       String(priority).padStart(PRIORITY_DIGITS, "0"),
       String(revision).padStart(REVISION_DIGITS, "0"),
       crypto.randomUUID(),
     ];
-    if ((await this.#items.create(parts.join("-"), value, options)) === null) {
+    if ((await this.#items.create(parts.join("-"), value, callOptions(options))) === null) {
       throw new Error("an item with the same random name exists");
     }
   }

@@ -4,7 +4,7 @@ import { ClientError } from "@kvorum/client";
 import type { Entry } from "../entry.ts";
 import type { Lease } from "../lease.ts";
 import { DEFAULT_TTL_SECONDS, RENEWAL_RETRY_MS } from "../limits.ts";
-import type { CallOptions } from "../options.ts";
+import { type CallOptions, callOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import { LiveMap } from "./live-map.ts";
 
@@ -35,7 +35,7 @@ export class ServiceRegistry {
   ): Promise<Registration> {
     const { ttlSeconds = DEFAULT_TTL_SECONDS, id = crypto.randomUUID() } = options;
     const registration = new Registration(this.#store, `${service}/${id}`, instance, ttlSeconds);
-    await registration.renew(options);
+    await registration.renew(callOptions(options));
     return registration;
   }
 

@@ -1,0 +1,34 @@
+/** The call helper of the auth, cluster and maintenance APIs. */
+
+import { checkOptions, type Schema } from "@kvorum/base/options";
+import type { Client, Method } from "@kvorum/client";
+import type { Init } from "@kvorum/proto";
+import * as pb from "@kvorum/proto/etcdserverpb";
+import type { CallOptions } from "./options.ts";
+import { checkMessage } from "./raw-request.ts";
+import { callSchema } from "./schemas.ts";
+
+export type AdminCall = <Request, Response>(
+  name: string,
+  method: Method<Request, Response>,
+  request: Init<Request>,
+  options: CallOptions,
+  schema?: Schema,
+) => Promise<Response>;
+
+/**
+ * Returns a function that sends a request after validating the options and the request's fields. Every
+ * listed field comes from a required argument, so undefined is rejected instead of sent as an empty value.
+ */
+export function adminCall(client: Client, group: string): AdminCall {
+  return async (name, method, request, options, schema = callSchema) => {
+    const call = `${group}.${name}()`;
+    checkOptions(call, options, schema);
+    for (const [field, value] of Object.entries(request as object)) {
+      if (value === undefined || value === null)
+        throw new TypeError(`${call}: ${field} is missing`);
+    }
+    const type = pb.methods.find(({ path }) => path === method.path)!.request;
+    return await client.unary(method, checkMessage(call, type, request) as typeof request, options);
+  };
+}
