@@ -12,8 +12,8 @@ import {
   Counter,
   Election,
   type Etcd,
-  type Holding,
   LeaseLostError,
+  type LockHandle,
   Mutex,
   Queue,
 } from "@kvorum/library";
@@ -126,7 +126,7 @@ async function signWhileHeld(
   etcd: Etcd,
   key: string,
   name: string,
-  holding: Holding,
+  holding: LockHandle,
 ): Promise<void> {
   try {
     for (let i = 0; i < 3; i++) {

@@ -7,9 +7,9 @@ import {
   Counter,
   Election,
   type Etcd,
-  type Holding,
   LiveMap,
   LiveValue,
+  type LockHandle,
   Mutex,
   Notice,
   Queue,
@@ -66,7 +66,7 @@ test("Mutex: a dead holder's lock goes on, and its transactions are refused", as
   const dead = await mutex.acquire({ ttlSeconds: 10 });
   await server.advance(30_000);
   const lock = await mutex.acquire();
-  const write = (holder: Holding) =>
+  const write = (holder: LockHandle) =>
     etcd.transaction({ if: [holder.condition], do: [{ put: "result", value: "x" }] });
   assert.equal((await write(dead)).succeeded, false);
   assert.equal((await write(lock)).succeeded, true);

@@ -5,7 +5,7 @@ import { waitForOwner } from "@kvorum/recipes";
 import { type Key, keyText } from "../keys.ts";
 import type { CallOptions, WaitOptions } from "../options.ts";
 import type { Store } from "../store.ts";
-import { type Holding, type HoldOptions, withHoldingLease } from "./holding.ts";
+import { type HoldOptions, type LockHandle, withHoldingLease } from "./holding.ts";
 import { Mutex } from "./mutex.ts";
 import { nextChange } from "./next-change.ts";
 import { withinTime } from "./within-time.ts";
@@ -23,7 +23,7 @@ export class Barrier {
   }
 
   /** Puts the barrier up; releasing lifts it. Waits for another holder to lift his first. */
-  hold(options: HoldOptions = {}): Promise<Holding> {
+  hold(options: HoldOptions = {}): Promise<LockHandle> {
     return this.#mutex.acquire(options);
   }
 

@@ -6,10 +6,10 @@ import { settled } from "@kvorum/base/testing";
 import type { Store } from "../store.ts";
 import { refusal, SmallEtcd } from "../testing/small-etcd.ts";
 import { Election } from "./election.ts";
-import type { Holding } from "./holding.ts";
+import type { LockHandle } from "./holding.ts";
 import { Mutex } from "./mutex.ts";
 
-const recipes: Readonly<Record<string, (store: Store) => Promise<Holding>>> = {
+const recipes: Readonly<Record<string, (store: Store) => Promise<LockHandle>>> = {
   Mutex: (store) => new Mutex(store, "x").acquire({ ttlSeconds: 600 }),
   Election: (store) => new Election(store, "x").campaign("me", { ttlSeconds: 600 }),
 };

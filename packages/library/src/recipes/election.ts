@@ -15,10 +15,10 @@ import { Entry } from "../entry.ts";
 import type { Key } from "../keys.ts";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
-import { Holding, type HoldOptions, withHoldingLease } from "./holding.ts";
+import { type HoldOptions, LockHandle, withHoldingLease } from "./holding.ts";
 
 /**
- * Guarantees: no two leaders at once as long as their work is fenced (see Holding). A leadership that
+ * Guarantees: no two leaders at once as long as their work is fenced (see LockHandle). A leadership that
  * was lost is never taken up again in silence: its signal is aborted, and it takes a new campaign.
  *
  * @example
@@ -80,7 +80,7 @@ export class Election {
   }
 }
 
-export class Leadership extends Holding {
+export class Leadership extends LockHandle {
   readonly #store: Store<string>;
   readonly #won: WonElection;
 
@@ -88,7 +88,7 @@ export class Leadership extends Holding {
   constructor(
     store: Store<string>,
     won: WonElection,
-    options: ConstructorParameters<typeof Holding>[0],
+    options: ConstructorParameters<typeof LockHandle>[0],
   ) {
     super(options);
     this.#store = store;

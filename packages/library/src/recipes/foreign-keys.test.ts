@@ -7,12 +7,12 @@ import type { Store } from "../store.ts";
 import { SmallEtcd } from "../testing/small-etcd.ts";
 import { Barrier, Rendezvous } from "./barriers.ts";
 import { Election } from "./election.ts";
-import type { Holding } from "./holding.ts";
+import type { LockHandle } from "./holding.ts";
 import { Mutex } from "./mutex.ts";
 import { ReadWriteLock } from "./read-write-lock.ts";
 import { Semaphore } from "./semaphore.ts";
 
-const recipes: Readonly<Record<string, (store: Store) => Promise<Holding>>> = {
+const recipes: Readonly<Record<string, (store: Store) => Promise<LockHandle>>> = {
   Mutex: (store) => new Mutex(store, "x").acquire(),
   "Mutex.tryAcquire": async (store) => (await new Mutex(store, "x").tryAcquire())!,
   Election: (store) => new Election(store, "x").campaign("me"),
@@ -65,7 +65,7 @@ test("Election: the leader is seen behind other keys", async () => {
   await leadership.release();
 });
 
-const keyOf = ({ key }: Holding): string => new TextDecoder().decode(key).slice("x/".length);
+const keyOf = ({ key }: LockHandle): string => new TextDecoder().decode(key).slice("x/".length);
 
 test("Barrier and Rendezvous count only those who take part", async () => {
   const { store } = new SmallEtcd().connect();

@@ -29,7 +29,10 @@ export interface HoldOptions extends WaitOptions {
   readonly lease?: Lease;
 }
 
-export class Holding {
+/** @deprecated Use `LockHandle`. */
+export type Holding = LockHandle;
+
+export class LockHandle {
   readonly key: Uint8Array;
   /** Larger for every later holder. */
   readonly token: number;
@@ -168,6 +171,6 @@ async function holdUntilAborted<Result>(
     signal,
     timers: store.ports.timers,
     // Won at the last moment, when nobody waited any more.
-    drop: (result) => (result instanceof Holding ? result.release(limit) : held.end(limit)),
+    drop: (result) => (result instanceof LockHandle ? result.release(limit) : held.end(limit)),
   });
 }

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { settled } from "@kvorum/base/testing";
 import { refusal, SmallEtcd } from "../testing/small-etcd.ts";
-import type { Holding } from "./holding.ts";
+import type { LockHandle } from "./holding.ts";
 import { Mutex } from "./mutex.ts";
 
 test("Mutex: who shares a lease waits for each other", async () => {
@@ -10,7 +10,7 @@ test("Mutex: who shares a lease waits for each other", async () => {
   const { store } = etcd.connect();
   const lease = await store.lease(9);
   const first = await new Mutex(store, "x").acquire({ lease });
-  let second: Holding | null = null;
+  let second: LockHandle | null = null;
   const waiting = new Mutex(store, "x").acquire({ lease }).then((held) => {
     second = held;
     return held;

@@ -10,11 +10,11 @@ import {
 } from "@kvorum/recipes";
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
-import { Holding, type HoldingLease, type HoldOptions, withHoldingLease } from "./holding.ts";
+import { type HoldingLease, type HoldOptions, LockHandle, withHoldingLease } from "./holding.ts";
 import { LocalLockQueue } from "./local-lock-queue.ts";
 
 /**
- * Guarantees: no two holders at once as long as their work is fenced (see Holding); the one who waits
+ * Guarantees: no two holders at once as long as their work is fenced (see LockHandle); the one who waits
  * longest is next; a holder that dies gives the lock up after its TTL.
  *
  * @example
@@ -33,7 +33,7 @@ export class Mutex {
   }
 
   /** Waits for the lock. Rejects when the signal is aborted or the lease is lost meanwhile. */
-  acquire(options: HoldOptions = {}): Promise<Holding> {
+  acquire(options: HoldOptions = {}): Promise<LockHandle> {
     return withHoldingLease(this.#store, options, async (held) => {
       const turns = LocalLockQueue.of(held.lease, this.#name);
       await turns.take(held.signal);
@@ -42,7 +42,7 @@ export class Mutex {
   }
 
   /** The lock if it is free now, else null. */
-  tryAcquire(options: HoldOptions = {}): Promise<Holding | null> {
+  tryAcquire(options: HoldOptions = {}): Promise<LockHandle | null> {
     return withHoldingLease(this.#store, options, async (held) => {
       const turns = LocalLockQueue.of(held.lease, this.#name);
       const acquired = turns.tryTake() ? await this.#ask(held, turns, tryLock) : null;
@@ -54,7 +54,7 @@ export class Mutex {
 
   /** Waits for the lock, does the work and gives the lock back. */
   async run<Result>(
-    work: (lock: Holding) => Result | Promise<Result>,
+    work: (lock: LockHandle) => Result | Promise<Result>,
     options: HoldOptions = {},
   ): Promise<Result> {
     const lock = await this.acquire(options);
@@ -81,13 +81,13 @@ export class Mutex {
     return turns.ask(signal, () => asClientErrors(lock(calls, candidate)));
   }
 
-  #holding(held: HoldingLease, turns: LocalLockQueue, acquired: AcquiredLock): Holding {
+  #holding(held: HoldingLease, turns: LocalLockQueue, acquired: AcquiredLock): LockHandle {
     const key = this.#store.keySpace.strip(acquired.key);
     const token = acquired.revision;
     // A later holder with the same lease has the same key.
     const leaving = { if: [{ key, createRevision: token }], do: [{ delete: key }] };
     held.leave = (options) => this.#store.transaction(leaving, options);
-    return new Holding({
+    return new LockHandle({
       key,
       token,
       lease: held.lease,

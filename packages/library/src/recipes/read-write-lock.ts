@@ -2,11 +2,11 @@
 
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
-import type { Holding, HoldOptions } from "./holding.ts";
+import type { HoldOptions, LockHandle } from "./holding.ts";
 import { enqueue } from "./waiters.ts";
 
 /**
- * Guarantees: a writer holds it alone, readers together, as long as their work is fenced (see Holding).
+ * Guarantees: a writer holds it alone, readers together, as long as their work is fenced (see LockHandle).
  * Nobody overtakes: readers that come after a waiting writer wait for it.
  */
 export class ReadWriteLock {
@@ -19,14 +19,14 @@ export class ReadWriteLock {
   }
 
   /** Together with other readers. */
-  read(options: HoldOptions = {}): Promise<Holding> {
+  read(options: HoldOptions = {}): Promise<LockHandle> {
     const mayRead = (ahead: readonly { readonly value: string }[]): boolean =>
       ahead.every(({ value }) => value === "read");
     return enqueue(this.#store, this.#name, "read", options, mayRead);
   }
 
   /** Alone. */
-  write(options: HoldOptions = {}): Promise<Holding> {
+  write(options: HoldOptions = {}): Promise<LockHandle> {
     return enqueue(this.#store, this.#name, "write", options, (ahead) => ahead.length === 0);
   }
 }

@@ -2,11 +2,11 @@
 
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
-import type { Holding, HoldOptions } from "./holding.ts";
+import type { HoldOptions, LockHandle } from "./holding.ts";
 import { enqueue } from "./waiters.ts";
 
 /**
- * Guarantees: no more than `permits` holders at once, as long as their work is fenced (see Holding);
+ * Guarantees: no more than `permits` holders at once, as long as their work is fenced (see LockHandle);
  * first come, first served. All users have to agree on the number.
  */
 export class Semaphore {
@@ -24,7 +24,7 @@ export class Semaphore {
     this.#permits = permits;
   }
 
-  acquire(options: HoldOptions = {}): Promise<Holding> {
+  acquire(options: HoldOptions = {}): Promise<LockHandle> {
     const mayProceed = (ahead: readonly unknown[]): boolean => ahead.length < this.#permits;
     return enqueue(this.#store, this.#name, "permit", options, mayProceed);
   }

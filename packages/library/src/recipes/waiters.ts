@@ -6,7 +6,7 @@
 import type { Entry } from "../entry.ts";
 import { type Key, keyText } from "../keys.ts";
 import type { Store } from "../store.ts";
-import { Holding, type HoldOptions, withHoldingLease } from "./holding.ts";
+import { type HoldOptions, LockHandle, withHoldingLease } from "./holding.ts";
 import { nextChange } from "./next-change.ts";
 
 /** Decides by those in front, the oldest first, whether a place may go on. */
@@ -19,7 +19,7 @@ export function enqueue(
   kind: string,
   options: HoldOptions,
   mayProceed: MayProceed,
-): Promise<Holding> {
+): Promise<LockHandle> {
   return withHoldingLease(store, options, async (held) => {
     const { lease, signal } = held;
     const line = store.namespace(name).namespace("/");
@@ -29,7 +29,7 @@ export function enqueue(
     const { revision } = await line.put(key, kind, { lease, signal });
     await waitForPredecessors(line, { key, revision }, mayProceed, signal);
     const whole = store.keySpace.strip(line.keySpace.key(key));
-    return new Holding({
+    return new LockHandle({
       key: whole,
       token: revision,
       lease,
