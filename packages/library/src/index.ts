@@ -31,10 +31,11 @@ export { Barrier, Notice, type Participation, Rendezvous } from "./recipes/barri
 export { Counter } from "./recipes/counter.ts";
 export { Election, type Leadership } from "./recipes/election.ts";
 export type { Holding, HoldOptions, LockHandle } from "./recipes/holding.ts";
-export { type LiveChange, LiveMap } from "./recipes/live-map.ts";
+export { type LiveChange, LiveMap, type LiveOptions } from "./recipes/live-map.ts";
 export { LiveValue } from "./recipes/live-value.ts";
 export { Mutex } from "./recipes/mutex.ts";
-export { Queue, type QueueItem } from "./recipes/queue.ts";
+export { type DeadLetter, type NackOptions, Queue, type QueueItem } from "./recipes/queue.ts";
+export type { QueueOptions } from "./recipes/queue-retries.ts";
 export { ReadWriteLock } from "./recipes/read-write-lock.ts";
 export { Schedule } from "./recipes/schedule.ts";
 export { Semaphore } from "./recipes/semaphore.ts";

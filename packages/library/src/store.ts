@@ -423,6 +423,20 @@ export class Store<Value = string> {
   }
 
   /**
+   * Returns an entry from another view of this namespace, decoded with this view's codec.
+   *
+   * @internal
+   */
+  recode(entry: Entry<unknown>): Entry<Value> {
+    const { keyBytes, valueBytes: value, revision: modRevision, createRevision, version } = entry;
+    const key = this.#keys.key(keyBytes);
+    return this.#entry(
+      { key, value, modRevision, createRevision, version, lease: entry.lease ?? 0n },
+      false,
+    );
+  }
+
+  /**
    * Grants a lease that is never renewed.
    *
    * @internal

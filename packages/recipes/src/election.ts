@@ -104,25 +104,34 @@ async function findLeader(calls: RecipeCalls, name: Uint8Array): Promise<FoundWa
   }
 }
 
-/**
- * The current leader, then every change of leader or proposal. Returns when a watch is cancelled
- * by the server; leave the loop to stop.
- */
+/** Yields the current leader, then each new leader or proclaimed value. Returns if the server cancels a watch. */
 export async function* observeLeaders(
   calls: RecipeCalls,
   name: Uint8Array,
 ): AsyncGenerator<ObservedLeader, void, void> {
+  for await (const leader of observeLeadership(calls, name)) if (leader !== null) yield leader;
+}
+
+/** Like observeLeaders(), but also yields null once for each period without a leader. */
+export async function* observeLeadership(
+  calls: RecipeCalls,
+  name: Uint8Array,
+): AsyncGenerator<ObservedLeader | null, void, void> {
+  let isVacant = false;
   for (;;) {
     const { header, kv: current } = await findLeader(calls, name);
     let nextRevision = (header?.revision ?? 0) + 1;
     let leader: ObservedLeader | "canceled" | "compacted";
     if (current !== null) leader = { header, kv: current };
     else {
+      if (!isVacant) yield null;
+      isVacant = true;
       leader = await firstPut(calls, name, nextRevision);
       if (leader === "canceled") return;
       if (leader === "compacted") continue;
       nextRevision = leader.kv.modRevision + 1;
     }
+    isVacant = false;
     yield leader;
     const { key } = leader.kv;
     let hasEnded = false;

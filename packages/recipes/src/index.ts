@@ -5,6 +5,7 @@ export {
   currentLeader,
   type ObservedLeader,
   observeLeaders,
+  observeLeadership,
   proclaim,
   resign,
   type WonElection,

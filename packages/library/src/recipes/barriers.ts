@@ -1,38 +1,45 @@
-/** Waiting for each other: until somebody lets go, until all are there, until a notice comes. */
+/** Recipes that make processes wait for each other. */
 
+import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { asClientErrors } from "@kvorum/client";
 import { waitForOwner } from "@kvorum/recipes";
 import { type Key, keyText } from "../keys.ts";
 import type { CallOptions, WaitOptions } from "../options.ts";
+import { callSchema } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { type HoldOptions, type LockHandle, withHoldingLease } from "./holding.ts";
 import { Mutex } from "./mutex.ts";
 import { nextChange } from "./next-change.ts";
+import { checkRecipe, misplacedHoldOptions } from "./schemas.ts";
 import { withinTime } from "./within-time.ts";
 
-/** Guarantees: everybody who waits goes on when the barrier is lifted, or its holder is gone. */
+/** Blocks any number of waiters until its holder releases it or crashes. */
 export class Barrier {
   readonly #store: Store<unknown>;
   readonly #name: Uint8Array;
   readonly #mutex: Mutex;
 
-  constructor(store: Store<unknown>, name: Key) {
+  /** Creates a barrier whose keys are stored under `name/`. */
+  constructor(store: Store<unknown>, name: Key);
+  constructor(store: Store<unknown>, name: Key, options?: unknown) {
+    checkRecipe("Barrier", store, name, options);
     this.#store = store;
     this.#name = store.keySpace.key(name);
     this.#mutex = new Mutex(store, name);
   }
 
-  /** Puts the barrier up; releasing lifts it. Waits for another holder to lift his first. */
+  /** Raises the barrier, after waiting for any other holder. Release the returned handle to lift it. */
   hold(options: HoldOptions = {}): Promise<LockHandle> {
     return this.#mutex.acquire(options);
   }
 
   /**
-   * Resolves when the one who holds the barrier now has lifted it, also where somebody else puts it up
-   * again at once; and immediately while nobody holds it.
+   * Resolves when the current holder lifts the barrier, even if another one raises it again right away. Resolves
+   * immediately if the barrier is not held.
    */
-  wait(options: WaitOptions = {}): Promise<void> {
-    return withinTime(options, this.#store.ports.timers, async (limit) => {
+  async wait(options: WaitOptions = {}): Promise<void> {
+    checkOptions("Barrier.wait()", options, callSchema);
+    await withinTime(options, this.#store.ports.timers, async (limit) => {
       try {
         await asClientErrors(waitForOwner(this.#store.recipeCalls(limit), this.#name));
       } catch (error) {
@@ -43,31 +50,36 @@ export class Barrier {
   }
 }
 
+const rendezvousSchema: Schema = {
+  options: { count: must.positiveCount },
+  mistakes: [misplacedHoldOptions],
+};
+
 /**
- * Guarantees: nobody passes before `count` participants are there, nobody leaves before all do. One name
- * serves one meeting.
+ * A double barrier: no participant proceeds until `count` of them have entered, and none finishes leaving until
+ * all have left. Use a name for only one meeting at a time.
  */
 export class Rendezvous {
   readonly #store: Store<string>;
   readonly #count: number;
 
+  /** Creates a rendezvous whose keys are stored under `name/`. */
   constructor(store: Store<unknown>, name: Key, options: { readonly count: number }) {
-    if (!Number.isInteger(options.count) || options.count < 1) {
-      throw new TypeError("a rendezvous has at least one participant");
-    }
+    checkRecipe("Rendezvous", store, name, options, rendezvousSchema);
+    checkArgument("new Rendezvous()", "count", options.count, must.positiveCount);
     this.#store = store.text().namespace(name).namespace("/");
     this.#count = options.count;
   }
 
-  /** Resolves when all are there. Releasing what it gives leaves again. */
+  /** Joins the meeting and waits until `count` participants have entered. */
   enter(options: HoldOptions = {}): Promise<Participation> {
-    return withHoldingLease(this.#store, options, async (held) => {
+    return withHoldingLease("Rendezvous.enter()", this.#store, options, async (held) => {
       const { lease, signal } = held;
       const here = this.#store.namespace("here/");
       const key = crypto.randomUUID();
       held.leave = (call) => here.delete(key, call);
       await here.put(key, "", { lease, signal });
-      // Whoever sees everybody says so, for those who look when the first have left again.
+      // The `complete` key informs slower participants, which may check after others have already left.
       await until(
         this.#store,
         async ({ entries }) => {
@@ -80,39 +92,47 @@ export class Rendezvous {
         { signal },
       );
       return {
-        leave: (options = {}) =>
-          withinTime(options, this.#store.ports.timers, async (limit) => {
+        leave: async (options = {}) => {
+          checkOptions("leave()", options, callSchema);
+          await withinTime(options, this.#store.ports.timers, async (limit) => {
             await held.end(limit);
             await until(here, ({ count }) => count === 0, limit);
             await this.#store.delete("complete", limit);
-          }),
+          });
+        },
       };
     });
   }
 }
 
+/** A participant's membership in a `Rendezvous`. */
 export interface Participation {
-  /** Resolves when all have left. */
+  /** Leaves the meeting and waits until all participants have left. */
   leave(options?: WaitOptions): Promise<void>;
 }
 
-/** Guarantees: a notice reaches everybody who waited when it was given. Nobody else hears of it. */
+/** Wakes all processes that are waiting at that moment. A process that starts waiting later misses the notice. */
 export class Notice {
   readonly #store: Store<string>;
   readonly #key: Key;
 
-  constructor(store: Store<unknown>, name: Key) {
+  /** Creates a notice that is stored under the key `name`. */
+  constructor(store: Store<unknown>, name: Key);
+  constructor(store: Store<unknown>, name: Key, options?: unknown) {
+    checkRecipe("Notice", store, name, options);
     this.#store = store.text();
     this.#key = name;
   }
 
+  /** Sends a notice with an optional text to all current waiters. */
   async give(text = "", options: CallOptions = {}): Promise<void> {
     await this.#store.put(this.#key, text, options);
   }
 
-  /** The text of the next notice. */
-  next(options: WaitOptions = {}): Promise<string> {
-    return withinTime(options, this.#store.ports.timers, async (limit) => {
+  /** Waits for the next notice and returns its text. */
+  async next(options: WaitOptions = {}): Promise<string> {
+    checkOptions("Notice.next()", options, callSchema);
+    return await withinTime(options, this.#store.ports.timers, async (limit) => {
       for await (const change of this.#store.watch(this.#key, { only: "put", ...limit })) {
         if (change.type === "put") return change.value;
       }
@@ -122,7 +142,7 @@ export class Notice {
   }
 }
 
-/** Looks at all keys, again after each change, until the condition holds. */
+/** Reads all keys, and again after each change, until `holds` returns true. */
 async function until(
   store: Store<string>,
   holds: (state: {

@@ -1,30 +1,50 @@
-/** A number that many change. */
-
-import { wrongType } from "../codecs.ts";
+import { checkArgument, checkOptions, type Schema } from "@kvorum/base/options";
+import { checkedJsonCodec } from "../codecs.ts";
 import type { Key } from "../keys.ts";
-import type { CallOptions } from "../options.ts";
+import { type CallOptions, callOptions } from "../options.ts";
+import { callSchema, compoundSchema } from "../schemas.ts";
 import type { Store } from "../store.ts";
+import { checkRecipe } from "./schemas.ts";
+
+const counterSchema: Schema = {
+  options: {},
+  mistakes: [[["initial", "start", "initialValue"], "a counter starts at 0"]],
+};
 
 /**
- * Guarantees: no addition is lost, and none counted twice unless it rejects with an error whose
- * `outcome` is "may have happened".
+ * A number that many processes can add to. No addition is lost or applied twice. If `add()` rejects with the
+ * outcome `"may have happened"`, retrying it can count twice.
  */
 export class Counter {
   readonly #store: Store<number>;
   readonly #key: Key;
 
-  constructor(store: Store<unknown>, name: Key) {
-    this.#store = store.json<number>();
+  /** Creates a counter that is stored as a JSON number under the key `name`. */
+  constructor(store: Store<unknown>, name: Key);
+  constructor(store: Store<unknown>, name: Key, options?: unknown) {
+    checkRecipe("Counter", store, name, options, counterSchema);
+    this.#store = store.values(checkedJsonCodec<number>("a number", Number.isFinite));
     this.#key = name;
   }
 
+  /** Returns the current value, which is 0 before the first addition. */
   async value(options: CallOptions = {}): Promise<number> {
-    return (await this.#store.get(this.#key, options)) ?? 0;
+    checkOptions("Counter.value()", options, callSchema);
+    return (await this.#store.get(this.#key, callOptions(options))) ?? 0;
   }
 
-  /** Resolves with the new value. */
+  /** Adds `amount` (default 1), which may be negative, and returns the new value. */
   async add(amount = 1, options: CallOptions = {}): Promise<number> {
-    if (!Number.isFinite(amount)) throw wrongType("a finite number to add", amount);
-    return (await this.#store.update(this.#key, (now) => (now ?? 0) + amount, options))!;
+    const call = "Counter.add()";
+    checkArgument(call, "amount", amount, {
+      expected: "a finite number",
+      accepts: Number.isFinite,
+    });
+    checkOptions(call, options, compoundSchema);
+    return (await this.#store.update(
+      this.#key,
+      (now) => (now ?? 0) + amount,
+      callOptions(options),
+    ))!;
   }
 }

@@ -1,25 +1,33 @@
-/** One leader among candidates. Go's `concurrency.Election` and `etcdctl elect` take part. */
+/** Leader election. The keys are compatible with Go's `concurrency.Election` and `etcdctl elect`. */
 
+import { aliased, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { asClientErrors } from "@kvorum/client";
 import { RequestError } from "@kvorum/proto";
 import {
   campaign,
   currentLeader,
-  observeLeaders,
+  observeLeadership,
   proclaim,
   resign,
   type WonElection,
 } from "@kvorum/recipes";
-import { type Codec, textCodec } from "../codecs.ts";
+import { textCodec } from "../codecs.ts";
 import { Entry } from "../entry.ts";
 import type { Key } from "../keys.ts";
 import type { CallOptions } from "../options.ts";
+import { callSchema, signalRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { type HoldOptions, LockHandle, withHoldingLease } from "./holding.ts";
+import { checkRecipe } from "./schemas.ts";
+
+const observeSchema: Schema = {
+  options: { signal: signalRule, includeNoLeader: aliased(must.boolean, "noLeader") },
+};
 
 /**
- * Guarantees: no two leaders at once as long as their work is fenced (see LockHandle). A leadership that
- * was lost is never taken up again in silence: its signal is aborted, and it takes a new campaign.
+ * Elects one leader among candidates, in the order in which they campaign. It interoperates with Go clients
+ * and `etcdctl elect`. A lost leadership is never regained automatically: its `signal` is aborted, and you
+ * campaign again. Fence the leader's writes as described for `LockHandle`.
  *
  * @example
  * const leadership = await new Election(etcd, "scheduler").campaign("host-1");
@@ -28,23 +36,25 @@ import { type HoldOptions, LockHandle, withHoldingLease } from "./holding.ts";
 export class Election {
   readonly #store: Store<string>;
   readonly #name: Uint8Array;
-  readonly #codec: Codec<string> = textCodec;
 
-  constructor(store: Store<unknown>, name: Key) {
+  /** Creates an election whose keys are stored under `name/`. */
+  constructor(store: Store<unknown>, name: Key);
+  constructor(store: Store<unknown>, name: Key, options?: unknown) {
+    checkRecipe("Election", store, name, options);
     this.#store = store.text();
     this.#name = store.keySpace.key(name);
   }
 
-  /** Waits until this candidate leads. `value` is what observers see, such as an address. */
+  /** Waits until this candidate is the leader. Observers see `value`, which is typically an address. */
   campaign(value: string, options: HoldOptions = {}): Promise<Leadership> {
-    return withHoldingLease(this.#store, options, async (held) => {
+    return withHoldingLease("Election.campaign()", this.#store, options, async (held) => {
       const { lease, signal } = held;
       const calls = this.#store.recipeCalls({ signal });
       const candidate = { name: this.#name, leaseId: lease.id };
-      const won = await asClientErrors(campaign(calls, candidate, this.#codec.encode(value)));
+      const won = await asClientErrors(campaign(calls, candidate, textCodec.encode(value)));
       held.leave = (call) => asClientErrors(resign(this.#store.recipeCalls(call), won.leader));
       return new Leadership(this.#store, won, {
-        key: this.#store.keySpace.strip(won.leader.key),
+        key: this.#store.keySpace.anchor(won.leader.key),
         token: won.leader.rev,
         lease,
         release: (call) => held.end(call),
@@ -52,27 +62,42 @@ export class Election {
     });
   }
 
-  /** Null while nobody leads. */
+  /** Returns the current leader's entry, whose `value` it campaigned with, or null if there is no leader. */
   async leader(options: CallOptions = {}): Promise<Entry<string> | null> {
+    checkOptions("Election.leader()", options, callSchema);
     const candidates = this.#store.namespace(this.#store.keySpace.strip(this.#name)).namespace("/");
     try {
       const { kv } = await currentLeader(this.#store.recipeCalls(options), this.#name);
-      return new Entry(kv, candidates.keySpace, this.#codec);
+      return new Entry(kv, candidates.keySpace, textCodec);
     } catch (error) {
       if (error instanceof RequestError && error.code === "ElectionNoLeader") return null;
       throw error;
     }
   }
 
-  /** The leader, then every new leader or value, until the signal is aborted. */
+  /**
+   * Yields the current leader, then each new leader or proclaimed value, until `signal` is aborted. With
+   * `includeNoLeader`, it also yields null whenever there is no leader.
+   */
+  observe(options: {
+    readonly signal?: AbortSignal;
+    readonly includeNoLeader: boolean;
+  }): AsyncGenerator<Entry<string> | null, void, void>;
+  /**
+   * Yields the current leader, then each new leader or proclaimed value, until `signal` is aborted. To learn
+   * when there is no leader, set `includeNoLeader: true`.
+   */
+  observe(options?: { readonly signal?: AbortSignal }): AsyncGenerator<Entry<string>, void, void>;
   async *observe(
-    options: { readonly signal?: AbortSignal } = {},
-  ): AsyncGenerator<Entry<string>, void, void> {
-    const { signal } = options;
+    options: { readonly signal?: AbortSignal; readonly includeNoLeader?: boolean } = {},
+  ): AsyncGenerator<Entry<string> | null, void, void> {
+    checkOptions("Election.observe()", options, observeSchema);
+    const { signal, includeNoLeader = false } = options;
     const calls = this.#store.recipeCalls(signal === undefined ? {} : { signal });
     try {
-      for await (const { kv } of observeLeaders(calls, this.#name)) {
-        yield new Entry(kv, this.#store.keySpace, this.#codec);
+      for await (const leader of observeLeadership(calls, this.#name)) {
+        if (leader !== null) yield new Entry(leader.kv, this.#store.keySpace, textCodec);
+        else if (includeNoLeader) yield null;
       }
     } catch (error) {
       if (!signal?.aborted) throw error;
@@ -80,6 +105,7 @@ export class Election {
   }
 }
 
+/** A won election. Call `release()` to resign, and stop leading when `signal` is aborted. */
 export class Leadership extends LockHandle {
   readonly #store: Store<string>;
   readonly #won: WonElection;
@@ -95,11 +121,12 @@ export class Leadership extends LockHandle {
     this.#won = won;
   }
 
-  /** Shows observers a new value. Rejects with `ElectionNotLeader` once the leadership has ended. */
+  /** Changes the value that observers see. Rejects with `ElectionNotLeader` if the leadership is over. */
   proclaim(value: string, options?: CallOptions): Promise<void>;
-  /** For `values.map(leadership.proclaim, leadership)`. */
+  /** Changes the value that observers see. This overload lets you pass the method as a callback. */
   proclaim(value: string): Promise<void>;
   async proclaim(value: string, options: CallOptions = {}): Promise<void> {
+    checkOptions("proclaim()", options, callSchema);
     const calls = this.#store.recipeCalls(options);
     await asClientErrors(proclaim(calls, this.#won.leader, textCodec.encode(value)));
   }

@@ -1,30 +1,30 @@
-/**
- * Something that one or a few may hold at a time: a lock, a permit, a leadership. It hangs on a lease
- * and ends with it.
- *
- * A holder can learn late that it lost its lease: its process was paused, or cut off. So whatever it
- * protects has to be fenced: write to etcd in a transaction with `condition` in it, and hand `token`
- * to other systems, which refuse smaller ones than they have seen.
- */
+/** The handle of a lock, permit or leadership, and the lease handling that these recipes share. */
 
+import { checkOptions } from "@kvorum/base/options";
 import { clientClosed } from "../client-closed.ts";
+import { printableKey } from "../entry.ts";
 import type { Key } from "../keys.ts";
 import type { Lease } from "../lease.ts";
 import { CLEANUP_TIMEOUT_MS, DEFAULT_TTL_SECONDS } from "../limits.ts";
-import type { CallOptions, WaitOptions } from "../options.ts";
+import { type CallOptions, callOptions, type WaitOptions } from "../options.ts";
 import { pollingAbortController } from "../polling-abort-controller.ts";
+import { callSchema } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { joinSignals } from "./joined-signal.ts";
+import { holdSchema } from "./schemas.ts";
 import { soonAfterAbort } from "./soon-after-abort.ts";
 import { withinTime } from "./within-time.ts";
 
+/** Options for acquiring a lock, permit, barrier or leadership. */
 export interface HoldOptions extends WaitOptions {
-  /** How long it outlives a process that is gone. Default 15. */
+  /**
+   * How long the lock stays held after this process crashes or loses its connection, in seconds. It does not
+   * limit how long you can hold it. Default 15. Ignored if `lease` is set.
+   */
   readonly ttlSeconds?: number;
   /**
-   * A lease of your own, which then stays when this is released. It may serve for many holdings; those
-   * who want the same lock with it wait for each other like anybody else. An Election takes all
-   * campaigns with one lease for the same candidate.
+   * An existing lease to use instead of a new one. Releasing the lock does not revoke it. Callers that share a
+   * lease still exclude each other from a `Mutex`, but an `Election` treats them as one candidate.
    */
   readonly lease?: Lease;
 }
@@ -32,18 +32,25 @@ export interface HoldOptions extends WaitOptions {
 /** @deprecated Use `LockHandle`. */
 export type Holding = LockHandle;
 
+/**
+ * A held lock, semaphore permit, barrier or leadership. It is lost if its lease expires.
+ *
+ * A paused or disconnected process may learn of the loss late, so fence what the lock protects: add
+ * `condition` to etcd transactions, and pass `token` to other systems.
+ */
 export class LockHandle {
+  /** The key that represents the lock, relative to the namespace that it was acquired in. */
   readonly key: Uint8Array;
-  /** Larger for every later holder. */
+  /** A fencing token, which increases with each holder. Other systems should reject one below the highest seen. */
   readonly token: number;
   readonly #release: (options: CallOptions) => Promise<void>;
   readonly #lease: Lease;
-  /** The lease looks at the clock when it is asked, and aborts this one as well. */
+  /** Reading `isAlive` makes the lease check the clock, and its expiry aborts this controller too. */
   readonly #end = pollingAbortController(() => this.#lease.isAlive);
   readonly #onLeaseEnd: () => void;
-  #state: "held" | "being released" | "over" = "held";
+  #state: "held" | "releasing" | "released" = "held";
 
-  /** @internal */
+  /** @internal `key` comes from KeySpace.anchor(). */
   constructor(options: {
     key: Uint8Array;
     token: number;
@@ -56,59 +63,67 @@ export class LockHandle {
     this.#release = options.release;
     const { signal } = options.lease;
     this.#onLeaseEnd = () => {
-      if (this.#state === "held") this.#state = "over";
+      if (this.#state === "held") this.#state = "released";
       this.#end.abort(signal.reason);
     };
     if (signal.aborted) this.#onLeaseEnd();
     else signal.addEventListener("abort", this.#onLeaseEnd, { once: true });
   }
 
-  /** Aborted when it is lost (with a LeaseLostError) or released. */
+  /** Aborted when the lock is released, or with a `LeaseLostError` when it is lost. */
   get signal(): AbortSignal {
     return this.#end.signal;
   }
 
+  /** False once the lock is lost or released. */
   get isHeld(): boolean {
     return !this.signal.aborted;
   }
 
-  /** Holds in a transaction exactly as long as this is held. */
+  /** A transaction condition that passes only while this lock is held. It works in any namespace. */
   get condition(): { readonly key: Key; readonly createRevision: number } {
     return { key: this.key, createRevision: this.token };
   }
 
   /**
-   * Resolves when the next one may have it. Does nothing once it is lost or released. Where it fails it
-   * can be called again; the next one has it at the latest when the lease ends.
+   * Releases the lock. Does nothing if it is already lost or released. A failed release can be retried; at the
+   * latest, the lock is released when its lease expires.
    */
   async release(options: CallOptions = {}): Promise<void> {
-    if (this.#state === "over") return;
-    this.#state = "being released";
+    checkOptions("release()", options, callSchema);
+    if (this.#state === "released") return;
+    this.#state = "releasing";
     this.#end.abort(new Error("it was released"));
-    await this.#release(options);
-    this.#state = "over";
+    await this.#release(callOptions(options));
+    this.#state = "released";
     this.#lease.signal.removeEventListener("abort", this.#onLeaseEnd);
   }
 
+  /** Returns the key as a string, the token and the state, for `JSON.stringify()`. */
+  toJSON(): object {
+    return { key: printableKey(this.key), token: this.token, isHeld: this.isHeld };
+  }
+
+  /** Calls `release()` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
   }
 }
 
-/** The lease for a holding, and what releases it. */
+/** The lease of one acquisition, and its cleanup. */
 export interface HoldingLease {
   readonly lease: Lease;
-  /** Aborted when waiting makes no sense any more: given up, or the lease is lost. */
+  /** Aborted when the wait is canceled or the lease is lost. */
   readonly signal: AbortSignal;
-  /** Deletes what hangs on the lease. To be set before anything is put, since a put may fail late. */
+  /** Deletes the recipe's keys. Set it before the first put, because a put that fails may still be applied. */
   leave: (options: CallOptions) => Promise<unknown>;
   /**
-   * Gives up what hangs on the lease, also when waiting has failed. A lease that was made for the
-   * holding is revoked, which deletes the keys at once; should that fail, it is renewed no more. One of
-   * the program's own stays, and `leave` is called. Can be repeated after a failure.
+   * Deletes the recipe's keys, after a release or a failed wait. A lease that was granted for this acquisition
+   * is revoked, and is no longer renewed even if that fails. For the caller's own lease, `leave` is called.
+   * Can be retried.
    */
   readonly end: (options: CallOptions) => Promise<void>;
-  /** To be called when the waiting is over. */
+  /** Removes the listeners behind `signal`. Call it when the wait is over. */
   readonly part: () => void;
 }
 
@@ -122,23 +137,27 @@ async function holdingLease(
     ...joinSignals(lease.signal, ...(signal === undefined ? [] : [signal])),
     leave: () => Promise.resolve(),
     end: async (options) => {
-      await (own === undefined ? lease.release(options) : held.leave(options));
+      await (lease === own ? held.leave(options) : lease.release(options));
     },
   };
   return held;
 }
 
 /**
- * Runs `work`, and gives up its lease and keys when it fails; a closed client or else a lost lease is the
- * reason that counts. Who gives up does not wait for a silent server.
+ * Runs `work` with a lease, and cleans up its lease and keys if it fails. A closed client, and then a lost
+ * lease, take precedence over other errors. A canceled wait does not wait for an unresponsive server.
+ *
+ * @internal
  */
-export function withHoldingLease<Result>(
+export async function withHoldingLease<Result>(
+  call: string,
   store: Store<unknown>,
   options: HoldOptions,
   work: (held: HoldingLease) => Promise<Result>,
 ): Promise<Result> {
+  checkOptions(call, options, holdSchema);
   const { signal: _, ...rest } = options;
-  return withinTime(options, store.ports.timers, (limit) =>
+  return await withinTime(options, store.ports.timers, (limit) =>
     holdUntilAborted(store, { ...rest, ...limit }, work),
   );
 }
@@ -156,10 +175,10 @@ async function holdUntilAborted<Result>(
     } catch (error) {
       const { reason, aborted } = held.lease.signal;
       await held.end(limit).catch(() => {
-        // All of it ends with the lease; the first error is what the caller needs.
+        // The keys expire with the lease, and the caller needs the original error.
       });
       if (!aborted || options.signal?.aborted) throw error;
-      // A lease is lost with its client, which is no news of the server.
+      // Closing the client also loses the lease, but that is not a server-side event.
       throw store.closing.aborted ? clientClosed() : reason;
     } finally {
       held.part();
@@ -170,7 +189,7 @@ async function holdUntilAborted<Result>(
   return await soonAfterAbort(attempt(), {
     signal,
     timers: store.ports.timers,
-    // Won at the last moment, when nobody waited any more.
+    // The lock was acquired after the caller had stopped waiting.
     drop: (result) => (result instanceof LockHandle ? result.release(limit) : held.end(limit)),
   });
 }

@@ -1,16 +1,16 @@
-/** Waiting until the first of several signals is aborted. */
+/** Combines abort signals. */
 
 import { allowManyListeners } from "@kvorum/client";
 
 export interface JoinedSignal {
   readonly signal: AbortSignal;
-  /** To be called when nobody waits with it any more. */
+  /** Removes the listeners from the source signals. Call it when the signal is no longer needed. */
   readonly part: () => void;
 }
 
 /**
- * A signal that is aborted with the first of these. AbortSignal.any() would do, but Node.js 20 and 22 keep
- * something of each in its sources, and the signal of a program's end lives as long as the program.
+ * Returns a signal that is aborted when any of `signals` is. AbortSignal.any() leaks on Node.js 20 and 22 for as
+ * long as a source lives, and a shutdown signal lives as long as the process.
  */
 export function joinSignals(...signals: readonly AbortSignal[]): JoinedSignal {
   const joined = new AbortController();

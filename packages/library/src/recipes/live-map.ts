@@ -1,29 +1,68 @@
-/**
- * A range of keys that is read once and then followed: a local copy that is always some true state of
- * the store, at most a moment old. Reading it costs no request.
- */
-
+import {
+  aliased,
+  checkArgument,
+  checkOptions,
+  must,
+  type Schema,
+  warnOnce,
+} from "@kvorum/base/options";
 import { allowManyListeners, pause } from "@kvorum/client";
-import type { Entry } from "../entry.ts";
+import type { ValueError } from "../codecs.ts";
+import { type Entry, unreadableValue } from "../entry.ts";
 import { type KeyRange, keyText } from "../keys.ts";
-import { MAX_WAITING_CHANGES, PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
-import type { CallOptions } from "../options.ts";
+import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
+import { type CallOptions, callOptions } from "../options.ts";
+import { callRules, filterNames, rangeNames, signalRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { type Change, CompactedError, UnsureProgressError, type Watch } from "../watch.ts";
+import { ChangeBuffer } from "./change-buffer.ts";
 import { isTransient } from "./transient-errors.ts";
 
-/** What a live map changed at one revision. */
+/** One change of a `LiveMap`. */
 export interface LiveChange<Value> {
+  /** The key that changed. */
   readonly key: string;
-  /** Null: the key is gone. */
+  /** The new entry, or null if the key was deleted. */
   readonly entry: Entry<Value> | null;
+  /** The entry that the map had before, or null if it had none. */
   readonly previous: Entry<Value> | null;
 }
 
+/** Options for `LiveMap.open()`, `LiveValue.open()` and `ServiceRegistry.follow()`. */
+export interface LiveOptions extends CallOptions {
+  /**
+   * Called for each stored value that cannot be decoded; `error.key` is its key. By default such a value
+   * produces a process warning.
+   */
+  readonly onUnreadable?: (error: ValueError) => void;
+}
+
+type Update<Value> = Pick<LiveChange<Value>, "key" | "entry">;
+
+const onUnreadable = aliased(must.function, "onError");
+const openSchema: Schema = {
+  options: { ...callRules, onUnreadable },
+  mistakes: [
+    [rangeNames, 'pass a range such as { prefix: "p/" } to LiveMap.open()'],
+    [
+      ["revision", "limit", ...filterNames],
+      "a live copy always has the latest state of all its keys",
+    ],
+    [["default", "defaultValue"], "use ?? on the value"],
+  ],
+};
+const changesSchema: Schema = {
+  options: { signal: signalRule, onUnreadable },
+  mistakes: [[["from", "only"], "use watch() for this"]],
+};
+
 /**
- * Guarantees: no change is skipped between the first read and the following; all changes of one
- * transaction appear together. After a cut that outlasted a compaction the range is read again, and
- * what differs is reported as changes. Keys that are not text are left out.
+ * A local copy of a key range that a watch keeps up to date, so reading it needs no request. The changes of one
+ * transaction appear together. If the history is compacted during an outage, the range is read again and the
+ * differences are reported as changes.
+ *
+ * A key whose new value cannot be decoded keeps its last good entry; see `errors`. Keys that are not valid
+ * UTF-8 are omitted.
  *
  * @example
  * const flags = await LiveMap.open(etcd, { prefix: "flags/" });
@@ -32,122 +71,167 @@ export interface LiveChange<Value> {
 export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
   readonly #store: Store<Value>;
   readonly #range: KeyRange;
+  readonly #onUnreadable: LiveOptions["onUnreadable"];
   readonly #stop = new AbortController();
-  readonly #listeners = new Set<Listener<Value>>();
-  readonly #entries: Map<string, Entry<Value>>;
+  readonly #readers = new Set<ChangeBuffer<LiveChange<Value>>>();
+  readonly #entries = new Map<string, Entry<Value>>();
+  readonly #errors = new Map<string, ValueError>();
+  /** The revision of each unreadable value, so that reading the range again does not report it twice. */
+  readonly #unreadableRevisions = new Map<string, number>();
   readonly #ended: Promise<void>;
-  #revision: number;
+  #revision = 0;
   #failure: unknown = null;
   #waiting: { readonly revision: number; readonly resolve: () => void }[] = [];
   #watch: Watch<Value> | null = null;
-  #isAskingProgress = false;
+  #isRequestingProgress = false;
 
   private constructor(
     store: Store<Value>,
     range: KeyRange,
     first: { readonly entries: readonly Entry<Value>[]; readonly revision: number },
-    signal: AbortSignal | undefined,
+    options: LiveOptions,
   ) {
     this.#store = store;
     this.#range = range;
-    this.#entries = byKey(first.entries);
-    this.#revision = first.revision;
-    // Taken off again when the map is closed.
-    signal?.addEventListener("abort", () => this.close(), { signal: this.#stop.signal });
+    this.#onUnreadable = options.onUnreadable ?? undefined;
+    this.#replace(first.entries, first.revision);
+    allowManyListeners(this.#stop.signal);
+    // Closing the map removes this listener.
+    options.signal?.addEventListener("abort", () => this.close(), { signal: this.#stop.signal });
+    if (options.signal?.aborted) this.close();
     this.#ended = this.#follow();
   }
 
   /**
-   * Resolves when the range has been read, for which there is `timeoutMs`. It is followed until the signal or
-   * `close()`.
+   * Reads the range, then keeps it up to date until `close()` is called or `signal` is aborted. `timeoutMs`
+   * applies only to the first read.
    */
   static async open<Value>(
     store: Store<Value>,
     range: KeyRange,
-    options: CallOptions = {},
+    options: LiveOptions = {},
   ): Promise<LiveMap<Value>> {
-    return new LiveMap(store, range, await store.list(range, options), options.signal);
+    checkOptions("open()", options, openSchema);
+    return new LiveMap(store, range, await store.list(range, callOptions(options)), options);
   }
 
+  /** Returns the entry of a key, or undefined. The key includes the prefix of the range. */
   get(key: string): Entry<Value> | undefined {
     return this.#entries.get(key);
   }
 
+  /** Returns whether the map has an entry for a key. */
   has(key: string): boolean {
     return this.#entries.has(key);
   }
 
+  /** The number of entries. */
   get size(): number {
     return this.#entries.size;
   }
 
+  /** Iterates over the entries, in no particular order. */
   [Symbol.iterator](): IterableIterator<Entry<Value>> {
     return this.#entries.values();
   }
 
-  /** The store's revision that this is the state of, or an earlier one without later changes. */
+  /** The revision up to which the map is known to include every change. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** What ended the following for good, such as a permission taken away; null while all is well. */
+  /** The keys whose stored value cannot be decoded at present, with the error of each. */
+  get errors(): ReadonlyMap<string, ValueError> {
+    return this.#errors;
+  }
+
+  /** The error that stopped the updates permanently, such as a revoked permission, or null. */
   get failure(): unknown {
     return this.#failure;
   }
 
   /**
-   * Resolves when a write is visible here: `await map.reaches((await etcd.put(...)).revision)`. Also when
-   * the map has ended, since nothing more will be visible then.
+   * Resolves when the map has caught up with `revision`, or when it is closed.
+   *
+   * @example
+   * await map.reaches((await etcd.put("flags/beta", "on")).revision);
    */
-  reaches(revision: number): Promise<void> {
-    if (this.#revision >= revision || this.#stop.signal.aborted) return Promise.resolve();
-    return new Promise((resolve) => {
+  async reaches(revision: number): Promise<void> {
+    checkArgument("reaches()", "revision", revision, must.number);
+    if (this.#revision >= revision || this.#stop.signal.aborted) return;
+    await new Promise<void>((resolve) => {
       this.#waiting.push({ revision, resolve });
-      if (!this.#isAskingProgress) void this.#askProgress();
+      if (!this.#isRequestingProgress) void this.#requestProgress();
     });
   }
 
-  /** A write elsewhere shows no change here, so the server has to say how far it has come. */
-  async #askProgress(): Promise<void> {
-    this.#isAskingProgress = true;
-    // After the end a pause takes no time, and #follow() lets those go who wait.
+  /** A write outside the range produces no event, so the server must report its progress. */
+  async #requestProgress(): Promise<void> {
+    this.#isRequestingProgress = true;
+    // Once the map is closed, #follow() resolves the remaining waiters.
     const { signal } = this.#stop;
     while (this.#waiting.length > 0 && !signal.aborted) {
       await pause(PROGRESS_INTERVAL_MS, signal, this.#store.ports.timers);
       if (this.#waiting.length > 0) this.#watch?.requestProgress();
     }
-    this.#isAskingProgress = false;
+    this.#isRequestingProgress = false;
   }
 
   /**
-   * Changes from now on. A reader that falls far behind sees the latest state of a key only, never
-   * the states in between. Ends with the map, and throws what ended it.
+   * Yields every change after this call, even if the loop starts later. Call it before you read the map, or
+   * without an `await` in between, to miss nothing. A reader that falls far behind sees only the latest state of
+   * each key. The iteration finishes when the map is closed, and throws `failure` if there is one.
+   *
+   * @param options.onUnreadable - called for each new value that is skipped because it cannot be decoded.
    */
-  async *changes(
-    options: { readonly signal?: AbortSignal } = {},
+  changes(
+    options: {
+      readonly signal?: AbortSignal;
+      readonly onUnreadable?: (error: ValueError) => void;
+    } = {},
   ): AsyncGenerator<LiveChange<Value>, void, void> {
-    const listener = new Listener<Value>();
-    const stop = (): void => listener.end();
-    const signals = [this.#stop.signal, ...(options.signal === undefined ? [] : [options.signal])];
+    checkOptions("changes()", options, changesSchema);
+    const reader = new ChangeBuffer<LiveChange<Value>>(options.onUnreadable ?? undefined);
+    const signals = [this.#stop.signal, ...(options.signal == null ? [] : [options.signal])];
+    const unsubscribe = (): void => {
+      reader.end();
+      this.#readers.delete(reader);
+      for (const signal of signals) signal.removeEventListener("abort", unsubscribe);
+    };
+    this.#readers.add(reader);
     for (const signal of signals) {
       allowManyListeners(signal);
-      signal.addEventListener("abort", stop, { once: true });
+      signal.addEventListener("abort", unsubscribe);
     }
-    this.#listeners.add(listener);
+    if (signals.some(({ aborted }) => aborted)) unsubscribe();
+    const changes = this.#read(reader, unsubscribe);
+    // A generator that has not started does not run its finally block on return().
+    const finish = changes.return.bind(changes);
+    changes.return = (value) => {
+      unsubscribe();
+      return finish(value);
+    };
+    return changes;
+  }
+
+  async *#read(
+    reader: ChangeBuffer<LiveChange<Value>>,
+    unsubscribe: () => void,
+  ): AsyncGenerator<LiveChange<Value>, void, void> {
     try {
-      if (!signals.some((signal) => signal.aborted)) yield* listener.changes();
+      yield* reader.read();
       if (this.#failure !== null) throw this.#failure;
     } finally {
-      this.#listeners.delete(listener);
-      for (const signal of signals) signal.removeEventListener("abort", stop);
+      unsubscribe();
     }
   }
 
-  /** Stops following; the entries stay as they are. */
+  /** Stops updating. The entries remain readable. */
   close(): void {
     this.#stop.abort();
   }
 
+  /** Calls `close()` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
     await this.#ended;
@@ -157,61 +241,81 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
     const { signal } = this.#stop;
     while (!signal.aborted) {
       try {
-        await this.#watchOn(signal);
+        await this.#watchFromRevision(signal);
       } catch (error) {
         if (signal.aborted) break;
-        if (!isTransient(error)) {
-          this.#fail(error);
-          return;
+        if (isTransient(error)) await pause(RENEWAL_RETRY_MS, signal, this.#store.ports.timers);
+        else {
+          this.#failure = error;
+          this.close();
         }
-        await pause(RENEWAL_RETRY_MS, signal, this.#store.ports.timers);
       }
     }
     this.#settle(Number.POSITIVE_INFINITY);
   }
 
-  /**
-   * Follows the range from where it stands; reads it again where the history behind that is gone, or
-   * where a member is too old to say what is still to come.
-   */
-  async #watchOn(signal: AbortSignal): Promise<void> {
+  /** Reads the range again if its history was compacted, or if an old member's progress is unreliable. */
+  async #watchFromRevision(signal: AbortSignal): Promise<void> {
     try {
       this.#watch = this.#store.watch(this.#range, { from: this.#revision + 1, signal });
       for await (const { changes, revision } of this.#watch.revisions()) {
-        this.#apply(changes.flatMap(toLiveChange), revision);
+        this.#apply(changes.flatMap(toUpdate), revision);
       }
     } catch (error) {
-      const isHistoryGone = error instanceof CompactedError;
-      if (signal.aborted || !(isHistoryGone || error instanceof UnsureProgressError)) throw error;
-      await this.#readAgain(signal);
+      const needsRead = error instanceof CompactedError || error instanceof UnsureProgressError;
+      if (signal.aborted || !needsRead) throw error;
+      const { entries, revision } = await this.#store.list(this.#range, {
+        signal,
+        timeoutMs: null,
+      });
+      this.#replace(entries, revision);
     }
   }
 
-  async #readAgain(signal: AbortSignal): Promise<void> {
-    const { entries, revision } = await this.#store.list(this.#range, { signal, timeoutMs: null });
-    const found = byKey(entries);
-    const changes: { key: string; entry: Entry<Value> | null }[] = [];
-    for (const key of this.#entries.keys()) {
-      if (!found.has(key)) changes.push({ key, entry: null });
+  /** Applies the differences between the map and a full read of the range. */
+  #replace(entries: readonly Entry<Value>[], revision: number): void {
+    const found = new Map<string, Entry<Value>>();
+    for (const entry of entries) {
+      if (keyText(entry.keyBytes) !== null) found.set(entry.key, entry);
+    }
+    const updates: Update<Value>[] = [];
+    for (const key of new Set([...this.#entries.keys(), ...this.#errors.keys()])) {
+      if (!found.has(key)) updates.push({ key, entry: null });
     }
     for (const [key, entry] of found) {
-      if (this.#entries.get(key)?.revision !== entry.revision) changes.push({ key, entry });
+      const known = this.#unreadableRevisions.get(key) ?? this.#entries.get(key)?.revision;
+      if (known !== entry.revision) updates.push({ key, entry });
     }
-    this.#apply(changes, revision);
+    this.#apply(updates, revision);
   }
 
-  #apply(
-    changes: readonly { readonly key: string; readonly entry: Entry<Value> | null }[],
-    revision: number,
-  ): void {
-    for (const { key, entry } of changes) {
+  #apply(updates: readonly Update<Value>[], revision: number): void {
+    const errors: ValueError[] = [];
+    for (const { key, entry } of updates) {
+      const error = entry === null ? null : decodingError(entry);
+      if (error !== null) {
+        this.#errors.set(key, error);
+        this.#unreadableRevisions.set(key, entry!.revision);
+        errors.push(error);
+        continue;
+      }
+      this.#errors.delete(key);
+      this.#unreadableRevisions.delete(key);
       const previous = this.#entries.get(key) ?? null;
-      if (entry === null) this.#entries.delete(key);
-      else this.#entries.set(key, entry);
-      for (const listener of this.#listeners) listener.add({ key, entry, previous });
+      if (entry !== null) this.#entries.set(key, entry);
+      else if (!this.#entries.delete(key)) continue;
+      for (const reader of this.#readers) reader.add({ key, entry, previous });
     }
     this.#revision = Math.max(this.#revision, revision);
     this.#settle(this.#revision);
+    // Reported last, so that the callback never sees half of a transaction.
+    for (const error of errors) this.#report(error);
+  }
+
+  #report(error: ValueError): void {
+    const handlers = [...this.#readers].filter((reader) => reader.addError(error.key!, error));
+    if (this.#onUnreadable !== undefined) this.#onUnreadable(error);
+    else if (handlers.length === 0) warnOnce(`skipped an unreadable value: ${error.message}`);
   }
 
   #settle(revision: number): void {
@@ -220,74 +324,20 @@ export class LiveMap<Value = string> implements Iterable<Entry<Value>> {
     this.#waiting = this.#waiting.filter((one) => one.revision > revision);
     for (const { resolve } of reached) resolve();
   }
+}
 
-  #fail(error: unknown): void {
-    this.#failure = error;
-    this.close();
-    this.#settle(Number.POSITIVE_INFINITY);
+function decodingError(entry: Entry<unknown>): ValueError | null {
+  try {
+    void entry.value;
+    return null;
+  } catch (error) {
+    return unreadableValue(entry.keyBytes, error);
   }
 }
 
-function byKey<Value>(entries: readonly Entry<Value>[]): Map<string, Entry<Value>> {
-  const found = new Map<string, Entry<Value>>();
-  for (const entry of entries) {
-    const key = keyText(entry.keyBytes);
-    if (key !== null) found.set(key, entry);
-  }
-  return found;
-}
-
-/** None for a key that is not text. */
-function toLiveChange<Value>(
-  change: Change<Value>,
-): { readonly key: string; readonly entry: Entry<Value> | null }[] {
+/** Returns no update for a key that is not valid UTF-8. */
+function toUpdate<Value>(change: Change<Value>): Update<Value>[] {
   const entry = change.type === "put" ? change.entry : null;
   const key = keyText(change.type === "put" ? change.entry.keyBytes : change.keyBytes);
   return key === null ? [] : [{ key, entry }];
-}
-
-/** Changes that wait for one reader. Past a limit those of the same key are folded into one. */
-class Listener<Value> {
-  #queue: LiveChange<Value>[] = [];
-  #wake: (() => void) | null = null;
-  #isEnded = false;
-
-  add(change: LiveChange<Value>): void {
-    this.#queue.push(change);
-    if (this.#queue.length > MAX_WAITING_CHANGES) this.#fold();
-    this.#wake?.();
-  }
-
-  end(): void {
-    this.#isEnded = true;
-    this.#wake?.();
-  }
-
-  async *changes(): AsyncGenerator<LiveChange<Value>, void, void> {
-    for (;;) {
-      const next = this.#queue.shift();
-      if (next !== undefined) {
-        yield next;
-        continue;
-      }
-      if (this.#isEnded) return;
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-      });
-      this.#wake = null;
-    }
-  }
-
-  #fold(): void {
-    const latest = new Map<string, LiveChange<Value>>();
-    for (const change of this.#queue) {
-      const earlier = latest.get(change.key);
-      latest.delete(change.key);
-      latest.set(
-        change.key,
-        earlier === undefined ? change : { ...change, previous: earlier.previous },
-      );
-    }
-    this.#queue = [...latest.values()];
-  }
 }

@@ -1,12 +1,12 @@
-/** Configuration that is read once and then followed. */
-
+import { checkArgument, must } from "@kvorum/base/options";
+import type { ValueError } from "../codecs.ts";
 import type { Entry } from "../entry.ts";
-import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
-import { LiveMap } from "./live-map.ts";
+import { type LiveChange, LiveMap, type LiveOptions } from "./live-map.ts";
 
 /**
- * Guarantees: `current` is a value that the key had, at most a moment ago; no last change is missed.
+ * A local copy of one key that a watch keeps up to date, typically for configuration. If the key is set to a
+ * value that cannot be decoded, the last good value is kept and the error is reported.
  *
  * @example
  * const limits = await LiveValue.open(etcd.json<{ perMinute: number }>(), "config/limits");
@@ -16,59 +16,94 @@ import { LiveMap } from "./live-map.ts";
 export class LiveValue<Value = string> {
   readonly #map: LiveMap<Value>;
   readonly #key: string;
+  /**
+   * The revision (0 for a missing key) that the application may still rely on: that of its first read, or of
+   * the last value that a finished changes() loop yielded. Later reads do not advance it, because they may
+   * come from unrelated code such as a request handler. Null before the first read.
+   */
+  #seenRevision: number | null = null;
 
   private constructor(map: LiveMap<Value>, key: string) {
     this.#map = map;
     this.#key = key;
   }
 
+  /** Reads the key, then keeps it up to date until `close()` is called or `signal` is aborted. */
   static async open<Value>(
     store: Store<Value>,
     key: string,
-    options: CallOptions = {},
+    options: LiveOptions = {},
   ): Promise<LiveValue<Value>> {
-    // An empty one would be a range.
+    checkArgument("LiveValue.open()", "key", key, must.string);
+    // Rejects an empty key, which would select a range.
     store.keySpace.key(key);
-    // The key alone: nothing lies between it and itself with a zero behind.
+    // No other key sorts between `key` and `key` followed by a zero byte.
     return new LiveValue(await LiveMap.open(store, { from: key, to: `${key}\0` }, options), key);
   }
 
-  /** Null while there is no such key. */
+  /** The last good value, or null if the key does not exist or has had no readable value. */
   get current(): Value | null {
     return this.entry?.value ?? null;
   }
 
+  /** The entry behind `current`, with its revision and lease, or undefined if there is none. */
   get entry(): Entry<Value> | undefined {
-    return this.#map.get(this.#key);
+    const entry = this.#map.get(this.#key);
+    this.#seenRevision ??= entry?.revision ?? 0;
+    return entry;
+  }
+
+  /** Why the stored value cannot be decoded, or null if `current` reflects it. */
+  get error(): ValueError | null {
+    return this.#map.errors.get(this.#key) ?? null;
+  }
+
+  /** The error that stopped the updates permanently, such as a revoked permission, or null. */
+  get failure(): unknown {
+    return this.#map.failure;
   }
 
   /**
-   * New values from now on; null when the key is deleted. One that the codec cannot read is passed over.
-   *
-   * @param options.onUnreadable - gets the error of each value that is passed over.
+   * Yields each new value, and null when the key is deleted. If the value has changed since `current` was first
+   * read, it yields the latest value first, so no write is missed before the loop starts. Values that cannot be
+   * decoded are skipped and passed to `onUnreadable`.
    */
-  async *changes(
+  changes(
     options: {
       readonly signal?: AbortSignal;
       readonly onUnreadable?: (error: unknown) => void;
     } = {},
   ): AsyncGenerator<Value | null, void, void> {
-    for await (const { entry } of this.#map.changes(options)) {
-      let value: Value | null;
-      try {
-        value = entry?.value ?? null;
-      } catch (error) {
-        options.onUnreadable?.(error);
-        continue;
+    const changes = this.#map.changes(options);
+    const entry = this.#map.get(this.#key) ?? null;
+    const isStale = this.#seenRevision !== null && this.#seenRevision !== (entry?.revision ?? 0);
+    return this.#values(isStale && !options.signal?.aborted ? [{ entry }] : [], changes);
+  }
+
+  async *#values(
+    missed: readonly Pick<LiveChange<Value>, "entry">[],
+    changes: AsyncGenerator<LiveChange<Value>, void, void>,
+  ): AsyncGenerator<Value | null, void, void> {
+    let yieldedRevision: number | null = null;
+    try {
+      for (const source of [missed, changes]) {
+        for await (const { entry } of source) {
+          yieldedRevision = entry?.revision ?? 0;
+          yield entry?.value ?? null;
+        }
       }
-      yield value;
+    } finally {
+      this.#seenRevision = yieldedRevision ?? this.#seenRevision;
+      await changes.return();
     }
   }
 
+  /** Stops updating. `current` keeps its last value. */
   close(): void {
     this.#map.close();
   }
 
+  /** Calls `close()` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#map[Symbol.asyncDispose]();
   }

@@ -1,7 +1,7 @@
 /**
- * Those who ask for the same lock with the same lease. etcd tells participants apart by
- * their leases, so all of these would get one place, and hold it together. Here one after the other has
- * the turn to ask. A lease is renewed by one process, which therefore knows all of them.
+ * Serializes callers that request the same lock with the same lease. etcd identifies waiters by their lease, so
+ * these callers would share one key and hold the lock together. Only one process renews a lease, so a local
+ * queue sees all of them.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -9,49 +9,49 @@ import type { Lease } from "../lease.ts";
 import type { CallOptions } from "../options.ts";
 import type { HoldingLease } from "./holding.ts";
 
-const turnsOfLeases = new WeakMap<Lease, Map<string, LocalLockQueue>>();
+const queuesByLease = new WeakMap<Lease, Map<string, LocalLockQueue>>();
 
 export class LocalLockQueue {
   #isTaken = false;
   readonly #waiting = new Set<() => void>();
-  /** Deletes the key of one that could not be released. */
+  /** Deletes the key of a previous holder whose release failed. */
   #leftover: HoldingLease["leave"] | null = null;
-  /** Nobody needs these turns any more: a lease may serve for very many names. */
-  readonly #forget: () => void;
+  /** Removes this queue once it is idle, because one lease may be used for very many locks. */
+  readonly #evict: () => void;
 
-  private constructor(forget: () => void) {
-    this.#forget = forget;
+  private constructor(evict: () => void) {
+    this.#evict = evict;
   }
 
   /**
-   * To be taken, or tried, at once.
+   * Returns the queue for a lease and lock. Call take() or tryTake() on it synchronously.
    *
-   * @param name - the whole key, with namespaces.
+   * @param name - the absolute name of the lock.
    */
   static of(lease: Lease, name: Uint8Array): LocalLockQueue {
-    const byName = turnsOfLeases.get(lease) ?? new Map<string, LocalLockQueue>();
-    turnsOfLeases.set(lease, byName);
+    const byName = queuesByLease.get(lease) ?? new Map<string, LocalLockQueue>();
+    queuesByLease.set(lease, byName);
     const key = bytesToLatin1(name);
-    const turns = byName.get(key) ?? new LocalLockQueue(() => byName.delete(key));
-    byName.set(key, turns);
-    return turns;
+    const queue = byName.get(key) ?? new LocalLockQueue(() => byName.delete(key));
+    byName.set(key, queue);
+    return queue;
   }
 
-  /** Waits for the turn. Rejects with the signal's reason. */
+  /** Waits until the caller is first in the queue. Rejects with the signal's reason. */
   async take(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     if (this.tryTake()) return;
     await new Promise<void>((resolve, reject) => {
-      const goOn = (): void => {
-        signal.removeEventListener("abort", giveUp);
+      const proceed = (): void => {
+        signal.removeEventListener("abort", cancel);
         resolve();
       };
-      const giveUp = (): void => {
-        this.#waiting.delete(goOn);
+      const cancel = (): void => {
+        this.#waiting.delete(proceed);
         reject(signal.reason);
       };
-      this.#waiting.add(goOn);
-      signal.addEventListener("abort", giveUp, { once: true });
+      this.#waiting.add(proceed);
+      signal.addEventListener("abort", cancel, { once: true });
     });
   }
 
@@ -61,8 +61,8 @@ export class LocalLockQueue {
     return true;
   }
 
-  /** Asks in one's turn, which is over where it fails or gives null. */
-  async ask<Won>(signal: AbortSignal, work: () => Promise<Won>): Promise<Won> {
+  /** Requests the lock from etcd. If that fails or returns null, the next caller proceeds. */
+  async attempt<Won>(signal: AbortSignal, work: () => Promise<Won>): Promise<Won> {
     let won: Won | null = null;
     try {
       await this.#leftover?.({ signal });
@@ -74,7 +74,7 @@ export class LocalLockQueue {
     }
   }
 
-  /** Releases what was won. The turn is over even where that fails: the next one tries it again. */
+  /** Returns the release function. If a release fails, the next caller proceeds and retries it. */
   releaseOf(held: HoldingLease): (options: CallOptions) => Promise<void> {
     let isOver = false;
     return async (options) => {
@@ -98,6 +98,6 @@ export class LocalLockQueue {
       return;
     }
     this.#isTaken = false;
-    if (this.#leftover === null) this.#forget();
+    if (this.#leftover === null) this.#evict();
   }
 }

@@ -1,4 +1,4 @@
-/** One at a time, first come, first served. Go's `concurrency.Mutex` and `etcdctl lock` take part. */
+/** A mutex. The keys are compatible with Go's `concurrency.Mutex` and `etcdctl lock`. */
 
 import { asClientErrors } from "@kvorum/client";
 import {
@@ -12,10 +12,12 @@ import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
 import { type HoldingLease, type HoldOptions, LockHandle, withHoldingLease } from "./holding.ts";
 import { LocalLockQueue } from "./local-lock-queue.ts";
+import { checkRecipe } from "./schemas.ts";
 
 /**
- * Guarantees: no two holders at once as long as their work is fenced (see LockHandle); the one who waits
- * longest is next; a holder that dies gives the lock up after its TTL.
+ * A distributed lock that is granted in the order of the requests. If its holder crashes, it is released after
+ * the TTL. It interoperates with Go clients and `etcdctl lock`, and is not reentrant. Fence the holder's writes
+ * as described for `LockHandle`.
  *
  * @example
  * const mutex = new Mutex(etcd, "reports");
@@ -27,32 +29,35 @@ export class Mutex {
   readonly #store: Store<unknown>;
   readonly #name: Uint8Array;
 
-  constructor(store: Store<unknown>, name: Key) {
+  /** Creates a mutex whose keys are stored under `name/`. */
+  constructor(store: Store<unknown>, name: Key);
+  constructor(store: Store<unknown>, name: Key, options?: unknown) {
+    checkRecipe("Mutex", store, name, options);
     this.#store = store;
     this.#name = store.keySpace.key(name);
   }
 
-  /** Waits for the lock. Rejects when the signal is aborted or the lease is lost meanwhile. */
+  /** Waits for the lock. Rejects if `signal` is aborted, `timeoutMs` passes or the lease is lost first. */
   acquire(options: HoldOptions = {}): Promise<LockHandle> {
-    return withHoldingLease(this.#store, options, async (held) => {
-      const turns = LocalLockQueue.of(held.lease, this.#name);
-      await turns.take(held.signal);
-      return this.#holding(held, turns, await this.#ask(held, turns, acquireLock));
+    return withHoldingLease("Mutex.acquire()", this.#store, options, async (held) => {
+      const local = LocalLockQueue.of(held.lease, this.#name);
+      await local.take(held.signal);
+      return this.#handle(held, local, await this.#request(held, local, acquireLock));
     });
   }
 
-  /** The lock if it is free now, else null. */
+  /** Acquires the lock if it is free. Returns null instead of waiting. */
   tryAcquire(options: HoldOptions = {}): Promise<LockHandle | null> {
-    return withHoldingLease(this.#store, options, async (held) => {
-      const turns = LocalLockQueue.of(held.lease, this.#name);
-      const acquired = turns.tryTake() ? await this.#ask(held, turns, tryLock) : null;
-      if (acquired !== null) return this.#holding(held, turns, acquired);
+    return withHoldingLease("Mutex.tryAcquire()", this.#store, options, async (held) => {
+      const local = LocalLockQueue.of(held.lease, this.#name);
+      const acquired = local.tryTake() ? await this.#request(held, local, tryLock) : null;
+      if (acquired !== null) return this.#handle(held, local, acquired);
       await held.end({});
       return null;
     });
   }
 
-  /** Waits for the lock, does the work and gives the lock back. */
+  /** Acquires the lock, runs `work` and returns its result. The lock is released even if `work` throws. */
   async run<Result>(
     work: (lock: LockHandle) => Result | Promise<Result>,
     options: HoldOptions = {},
@@ -63,7 +68,7 @@ export class Mutex {
       result = await work(lock);
     } catch (error) {
       await lock.release().catch(() => {
-        // It ends with its lease; the first error is what the caller needs.
+        // The lock expires with its lease, and the caller needs the original error.
       });
       throw error;
     }
@@ -71,18 +76,18 @@ export class Mutex {
     return result;
   }
 
-  #ask<Won>(
+  #request<Won>(
     { signal, lease }: HoldingLease,
-    turns: LocalLockQueue,
+    local: LocalLockQueue,
     lock: (calls: RecipeCalls, candidate: Candidate) => Promise<Won>,
   ): Promise<Won> {
     const calls = this.#store.recipeCalls({ signal });
     const candidate = { name: this.#name, leaseId: lease.id };
-    return turns.ask(signal, () => asClientErrors(lock(calls, candidate)));
+    return local.attempt(signal, () => asClientErrors(lock(calls, candidate)));
   }
 
-  #holding(held: HoldingLease, turns: LocalLockQueue, acquired: AcquiredLock): LockHandle {
-    const key = this.#store.keySpace.strip(acquired.key);
+  #handle(held: HoldingLease, local: LocalLockQueue, acquired: AcquiredLock): LockHandle {
+    const key = this.#store.keySpace.anchor(acquired.key);
     const token = acquired.revision;
     // A later holder with the same lease has the same key.
     const leaving = { if: [{ key, createRevision: token }], do: [{ delete: key }] };
@@ -91,7 +96,7 @@ export class Mutex {
       key,
       token,
       lease: held.lease,
-      release: turns.releaseOf(held),
+      release: local.releaseOf(held),
     });
   }
 }

@@ -1,19 +1,19 @@
-/** Waiting for changes, by whoever looks at the keys again after each. */
+/** Waiting for a change, for recipes that read their keys again after each one. */
 
 import type { Store } from "../store.ts";
 import { type Change, CompactedError, type WatchOptions } from "../watch.ts";
 
 /**
- * Resolves after a change of the store that counts, and when the signal is aborted. Also when the
- * history that may hold the change was compacted: how the keys stand says more than it would.
+ * Resolves after a change that passes `isRelevant`, or when the signal is aborted. It also resolves if the history
+ * was compacted, because the caller's next read shows the current state anyway.
  */
 export async function nextChange<Value>(
   store: Store<Value>,
   options: WatchOptions & { readonly from: number },
-  counts: (change: Change<Value>) => boolean = () => true,
+  isRelevant: (change: Change<Value>) => boolean = () => true,
 ): Promise<void> {
   try {
-    for await (const change of store.watch({}, options)) if (counts(change)) return;
+    for await (const change of store.watch({}, options)) if (isRelevant(change)) return;
   } catch (error) {
     if (!(error instanceof CompactedError)) throw error;
   }

@@ -1,252 +1,306 @@
-/** Work for many hands: each item is done by one of them. */
+/** A work queue. queue-storage.ts has its keys and transactions, and queue-retries.ts its retry policy. */
 
-import { ClientError, pause } from "@kvorum/client";
-import { clientClosed } from "../client-closed.ts";
+import { aliased, checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
+import { pause } from "@kvorum/client";
 import type { Entry } from "../entry.ts";
-import type { Key } from "../keys.ts";
+import { type Key, keyText } from "../keys.ts";
 import type { Lease } from "../lease.ts";
 import {
   CLEANUP_TIMEOUT_MS,
-  DEFAULT_CALL_TIMEOUT_MS,
   DEFAULT_TTL_SECONDS,
+  MAX_QUEUE_PAGE_ITEMS,
+  MAX_STORED_ERROR_LENGTH,
   QUEUE_PAGE_ITEMS,
   RENEWAL_RETRY_MS,
 } from "../limits.ts";
 import { type CallOptions, callOptions } from "../options.ts";
+import { callRules, callSchema, signalRule, ttlNames, ttlRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
-import { CompactedError } from "../watch.ts";
 import { joinSignals } from "./joined-signal.ts";
 import { nextChange } from "./next-change.ts";
+import { type QueueOptions, queueSchema, RetryPolicy } from "./queue-retries.ts";
+import { type AttemptRecord, type Claim, parseRecord, QueueStorage } from "./queue-storage.ts";
+import { checkRecipe } from "./schemas.ts";
 import { soonAfterAbort } from "./soon-after-abort.ts";
 import { isTransient } from "./transient-errors.ts";
-import { withinTime } from "./within-time.ts";
 
 const PRIORITY_DIGITS = 5;
 const MAX_PRIORITY = 10 ** PRIORITY_DIGITS - 1;
-/** Digits of the largest revision. */
+/** The number of digits of the largest revision. */
 const REVISION_DIGITS = 16;
 
+const retryNames = ["maxAttempts", "attempts", "retries", "backoff", "retryDelaySeconds"];
+const pushSchema: Schema = {
+  options: {
+    ...callRules,
+    priority: {
+      expected: `an integer from 0 to ${MAX_PRIORITY}`,
+      accepts: (value) => must.count.accepts(value) && Number(value) <= MAX_PRIORITY,
+    },
+  },
+  mistakes: [
+    [retryNames, "set the retry policy in new Queue()"],
+    [["delay", "delayMs", "delaySeconds", "runAt"], "an item is available as soon as it is pushed"],
+    [["id", "jobId"], "add() returns the ID that the queue assigns"],
+    [["lease", "ttlSeconds", ...ttlNames], "items do not expire"],
+  ],
+};
+const takeSchema: Schema = {
+  options: { signal: signalRule, ttlSeconds: ttlRule },
+  mistakes: [
+    [retryNames, "set the retry policy in new Queue()"],
+    [["limit", "count"], "break out of the loop to stop"],
+  ],
+};
+const nackSchema: Schema = {
+  options: {
+    ...callRules,
+    error: { expected: "anything", accepts: () => true, aliases: ["reason"], isTuning: true },
+    delaySeconds: aliased(must.nonNegative, "delay", "delayMs", "backoff"),
+    retry: aliased(must.boolean, "requeue", "deadLetter"),
+  },
+};
+const deadLettersSchema: Schema = { options: { ...callRules, limit: must.count } };
+
+/** Options for `QueueItem.nack()`. */
+export interface NackOptions extends CallOptions {
+  /** Why the attempt failed. Its first 1,000 characters are stored as the item's `lastError`. */
+  readonly error?: unknown;
+  /** The delay before the next attempt, in seconds, instead of the queue's backoff. */
+  readonly delaySeconds?: number;
+  /** Set to false to move the item to the dead letters immediately. */
+  readonly retry?: boolean;
+}
+
 /**
- * Guarantees: an item that was pushed is taken by one worker at a time, and given to another if that
- * one dies or gives it back; it is gone once it was finished. So work is done at least once, and twice
- * only where a worker died or was cut off before it finished. Items come in the order in which their
- * pushes were acknowledged; smaller priorities come first.
+ * A work queue with at-least-once delivery. Each item goes to one worker at a time, and is delivered again
+ * unless that worker calls `ack()`. Items are ordered by priority, then by push order. A failing item is
+ * retried with exponential backoff and does not block the items after it.
  *
  * @example
- * const queue = new Queue(etcd.json<Job>(), "jobs");
+ * const queue = new Queue(etcd.json<Job>(), "jobs", { maxAttempts: 5 });
  * await queue.push({ resize: "cat.png" });
  * for await (const item of queue.take()) {
- *   await work(item.value);
- *   await item.finish();
+ *   try {
+ *     await work(item.value);
+ *   } catch (error) {
+ *     await item.nack({ error });
+ *     continue;
+ *   }
+ *   await item.ack();
  * }
  */
 export class Queue<Value = string> {
+  readonly #keys: Store<Value>;
   readonly #items: Store<Value>;
-  readonly #claims: Store<string>;
-  readonly #both: Store<string>;
+  readonly #storage: QueueStorage;
+  readonly #policy: RetryPolicy;
 
-  constructor(store: Store<Value>, name: Key) {
-    const queue = store.namespace(name);
-    this.#items = queue.namespace("/items/");
-    this.#claims = queue.namespace("/claims/").text();
-    this.#both = queue.namespace("/").text();
+  /** Creates a queue whose keys are stored under `name/`. Values use the codec of `store`. */
+  constructor(store: Store<Value>, name: Key, options: QueueOptions = {}) {
+    checkRecipe("Queue", store, name, options, queueSchema);
+    this.#keys = store.namespace(name).namespace("/");
+    this.#items = this.#keys.namespace("items/");
+    this.#storage = new QueueStorage(this.#keys);
+    this.#policy = new RetryPolicy(options);
   }
 
-  /** Resolves when the item is safe. */
+  /**
+   * Adds an item, and resolves once it is durable. Use `add()` if you need its ID.
+   *
+   * @param options.priority - 0 (the default) to 99,999. Lower numbers are delivered first.
+   */
   async push(
     value: Value,
     options: CallOptions & { readonly priority?: number } = {},
   ): Promise<void> {
-    const { priority = 0 } = options;
-    if (!Number.isInteger(priority) || priority < 0 || priority > MAX_PRIORITY) {
-      throw new TypeError(`a priority is a whole number from 0 to ${MAX_PRIORITY}`);
-    }
-    // Larger than the same number of every push that was acknowledged before this one began.
-    const { revision } = await this.#items.list(
-      { prefix: "-" },
-      { ...callOptions(options), limit: 1 },
-    );
-    const parts = [
-      String(priority).padStart(PRIORITY_DIGITS, "0"),
-      String(revision).padStart(REVISION_DIGITS, "0"),
-      crypto.randomUUID(),
-    ];
-    if ((await this.#items.create(parts.join("-"), value, callOptions(options))) === null) {
-      throw new Error("an item with the same random name exists");
-    }
+    await this.#add("Queue.push()", value, options);
   }
 
-  /** How many items are not finished. */
-  size(options: CallOptions = {}): Promise<number> {
-    return this.#items.count({}, options);
+  /** Like `push()`, but returns the item's ID. */
+  add(value: Value, options: CallOptions & { readonly priority?: number } = {}): Promise<string> {
+    return this.#add("Queue.add()", value, options);
+  }
+
+  /** Returns the number of items that are waiting, in progress or delayed. Dead letters are not counted. */
+  async size(options: CallOptions = {}): Promise<number> {
+    checkOptions("Queue.size()", options, callSchema);
+    return await this.#items.count({}, callOptions(options));
   }
 
   /**
-   * One item after the other, waiting while there is none, until the signal is aborted. An item that
-   * was neither finished nor given back when the loop goes on stays with this worker. The loop outlasts
-   * servers that are away for a while; what the worker had then goes to another one, and the item's signal
-   * says so.
+   * Yields items as they become available, until `signal` is aborted. The worker keeps each item until it calls
+   * `ack()` or `nack()`, or leaves the loop. The loop survives outages; the worker's items then go to other
+   * workers, and their `signal` is aborted.
+   *
+   * @param options.ttlSeconds - how long items stay claimed after this process crashes. Default 15.
    */
   async *take(
     options: { readonly signal?: AbortSignal; readonly ttlSeconds?: number } = {},
   ): AsyncGenerator<QueueItem<Value>, void, void> {
+    checkOptions("Queue.take()", options, takeSchema);
     const { signal, ttlSeconds = DEFAULT_TTL_SECONDS } = options;
     const call = signal === undefined ? {} : { signal };
-    const { timers } = this.#items.ports;
-    // A server that cannot be reached from the start is more likely a wrong address.
-    let lease = await this.#lease(ttlSeconds, call);
+    const { timers } = this.#keys.ports;
+    // The first failure is not retried: a server that is unreachable from the start suggests a wrong address.
+    let lease = await this.#firstLease(ttlSeconds, call);
     if (lease === null) return;
     try {
       while (!signal?.aborted) {
         let item: QueueItem<Value> | null = null;
         try {
-          if (!lease.isAlive) lease = await this.#items.lease(ttlSeconds, call);
+          if (!lease.isAlive) lease = await this.#keys.lease(ttlSeconds, call);
           item = await this.#next(lease, call);
         } catch (error) {
           if (signal?.aborted) return;
           if (!isTransient(error)) throw error;
-          // An item may have been claimed without an answer: it is free when the lease ends.
+          // A claim may have been applied without a response. Revoking the lease frees its item.
           lease.release().catch(() => {
-            // It is renewed no more, and runs out.
+            // The lease is no longer renewed, so it expires.
           });
           await pause(RENEWAL_RETRY_MS, signal, timers);
         }
         if (item !== null) yield item;
       }
     } finally {
-      // What this worker still had goes to another one.
-      await this.#leave(lease, signal);
+      await this.#releaseClaims(lease, signal);
     }
   }
 
-  /** Null where the signal was aborted meanwhile. */
-  async #lease(ttlSeconds: number, call: CallOptions): Promise<Lease | null> {
+  /** Returns the items that exhausted `maxAttempts` or were nacked with `retry: false`, in queue order. */
+  async deadLetters(
+    options: CallOptions & { readonly limit?: number } = {},
+  ): Promise<readonly DeadLetter<Value>[]> {
+    checkOptions("Queue.deadLetters()", options, deadLettersSchema);
+    const page = { ...callOptions(options), limit: options.limit ?? 0 };
+    const { entries, revision } = await this.#keys.namespace("dead/").list({}, page);
+    const records = await this.#keys.namespace("dead-attempts/").getAll({}, { ...page, revision });
+    const recordsById = new Map(records.map((record) => [record.key, record]));
+    return entries.map(
+      (entry) => new Job(entry.key, entry, parseRecord(recordsById.get(entry.key))),
+    );
+  }
+
+  /** Moves a dead letter back into the queue and resets its attempts. Returns false if there is none with this ID. */
+  retryDeadLetter(id: string, options: CallOptions = {}): Promise<boolean> {
+    return this.#removeDeadLetter("Queue.retryDeadLetter()", id, true, options);
+  }
+
+  /** Deletes a dead letter. Returns false if there is none with this ID. */
+  deleteDeadLetter(id: string, options: CallOptions = {}): Promise<boolean> {
+    return this.#removeDeadLetter("Queue.deleteDeadLetter()", id, false, options);
+  }
+
+  async #removeDeadLetter(
+    name: string,
+    id: string,
+    requeue: boolean,
+    options: CallOptions,
+  ): Promise<boolean> {
+    checkArgument(name, "id", id, must.string);
+    checkOptions(name, options, callSchema);
+    return await this.#storage.removeDeadLetter(id, requeue, callOptions(options));
+  }
+
+  async #add(
+    name: string,
+    value: Value,
+    options: CallOptions & { readonly priority?: number },
+  ): Promise<string> {
+    checkOptions(name, options, pushSchema);
+    const call = callOptions(options);
+    // This revision is higher than the one in the ID of any push that has already resolved.
+    const { revision } = await this.#items.list({ prefix: "-" }, { ...call, limit: 1 });
+    const id = [
+      String(options.priority ?? 0).padStart(PRIORITY_DIGITS, "0"),
+      String(revision).padStart(REVISION_DIGITS, "0"),
+      crypto.randomUUID(),
+    ].join("-");
+    if ((await this.#items.create(id, value, call)) === null) {
+      throw new Error("an item with the same random ID exists");
+    }
+    return id;
+  }
+
+  /** Returns null if the signal is aborted first. */
+  async #firstLease(ttlSeconds: number, call: CallOptions): Promise<Lease | null> {
     if (call.signal?.aborted) return null;
     try {
-      return await this.#items.lease(ttlSeconds, call);
+      return await this.#keys.lease(ttlSeconds, call);
     } catch (error) {
       if (call.signal?.aborted) return null;
       throw error;
     }
   }
 
-  async #leave(lease: Lease, signal: AbortSignal | undefined): Promise<void> {
+  async #releaseClaims(lease: Lease, signal: AbortSignal | undefined): Promise<void> {
     if (!signal?.aborted) return await lease.release();
-    const { timers } = this.#items.ports;
+    const { timers } = this.#keys.ports;
     const released = lease.release({ timeoutMs: CLEANUP_TIMEOUT_MS }).catch(() => {
-      // It is renewed no more, and runs out.
+      // The lease is no longer renewed, so it expires.
     });
     const drop = (): Promise<void> => Promise.resolve();
     await soonAfterAbort(released, { signal, timers, drop }).catch(() => {
-      // The release goes on; who has given up waits for it no longer.
+      // The release continues in the background.
     });
   }
 
-  /** The next item, or null after a wait for one. */
+  /** Claims the first available item. If there is none, waits for a change and returns null. */
   async #next(lease: Lease, call: CallOptions): Promise<QueueItem<Value> | null> {
-    const { item, revision } = await this.#claim(lease, call);
-    if (item === null) await this.#wait(revision, lease, call.signal);
-    return item;
+    const claims = this.#keys.namespace("claims/");
+    let from = "";
+    let firstRevision = 0;
+    for (let limit = QUEUE_PAGE_ITEMS; ; limit = Math.min(limit * 2, MAX_QUEUE_PAGE_ITEMS)) {
+      const page = await this.#items.list({ from }, { ...call, limit, keysOnly: true });
+      firstRevision ||= page.revision;
+      const ids = page.entries.map(({ key }) => key);
+      if (ids.length === 0) {
+        if (from === "") await this.#storage.deleteOrphanedRecords(call);
+        break;
+      }
+      from = `${ids.at(-1)!}\0`;
+      const claimed = await claims.getAll({ from: ids[0]!, to: from }, { ...call, keysOnly: true });
+      const claimedIds = new Set(claimed.map(({ key }) => key));
+      for (const id of ids) {
+        const item = claimedIds.has(id) ? null : await this.#tryClaim(id, lease, call);
+        if (item !== null) return item;
+      }
+      if (!page.more) break;
+    }
+    await this.#waitForItem(firstRevision, lease, call.signal);
+    return null;
   }
 
-  /** The first item that nobody has, or from where on to wait for one. */
-  async #claim(
-    lease: Lease,
-    call: CallOptions,
-  ): Promise<{ readonly item: QueueItem<Value> | null; readonly revision: number }> {
-    let from = "";
-    let first = 0;
-    for (;;) {
-      const range = from === "" ? {} : { from };
-      const page = await this.#items.list(range, { ...call, limit: QUEUE_PAGE_ITEMS });
-      first ||= page.revision;
-      const names = page.entries.map(({ key }) => key);
-      if (names.length === 0) return { item: null, revision: first };
-      const taken = await this.#claims.list(
-        { from: names[0]!, to: `${names.at(-1)!}\0` },
-        { ...call, keysOnly: true },
-      );
-      const isTaken = new Set(taken.entries.map(({ key }) => key));
-      for (const entry of page.entries) {
-        if (isTaken.has(entry.key)) continue;
-        const item = await this.#tryClaim(entry, lease, call);
-        if (item !== null) return { item, revision: first };
+  async #tryClaim(id: string, lease: Lease, call: CallOptions): Promise<QueueItem<Value> | null> {
+    const storage = this.#storage;
+    const policy = this.#policy;
+    const candidate = await storage.candidate(id, call);
+    switch (policy.next(candidate.record)) {
+      case "dead letter":
+        await storage.deadLetter(candidate, call);
+        return null;
+      case "delay":
+        await storage.scheduleRetry(candidate, policy.delaySeconds(candidate.record), call);
+        return null;
+      case "deliver": {
+        const claim = await storage.claim(candidate, lease, this.#keys, call);
+        return claim === null ? null : new QueueItem(claim, lease, storage, policy);
       }
-      if (!page.more) return { item: null, revision: first };
-      from = `${names.at(-1)!}\0`;
     }
   }
 
-  async #tryClaim(
-    entry: Entry<Value>,
+  /** Resolves when an item is pushed, a claim is deleted, or the lease is lost. */
+  async #waitForItem(
+    revision: number,
     lease: Lease,
-    call: CallOptions,
-  ): Promise<QueueItem<Value> | null> {
-    const item = `items/${entry.key}`;
-    const claim = `claims/${entry.key}`;
-    const outcome = await this.#both.transaction(
-      {
-        if: [
-          { key: item, exists: true },
-          { key: claim, exists: false },
-        ],
-        do: [{ put: claim, value: "", lease }],
-      },
-      call,
-    );
-    if (!outcome.succeeded) return null;
-    const claimed = await this.#both.entry(claim, call);
-    if (claimed === null || claimed.lease !== lease.id) return null;
-    const token = claimed.createRevision;
-    let mayBeDone = false;
-    return new QueueItem(entry, lease, async (isDone, options) => {
-      try {
-        const { succeeded, results } = await this.#both.transaction(
-          {
-            if: [{ key: claim, createRevision: token }],
-            do: isDone ? [{ delete: claim }, { delete: item }] : [{ delete: claim }],
-            else: [{ get: item }],
-          },
-          options,
-        );
-        if (succeeded) return true;
-        // One that is gone after a try without an answer was finished by that, or by the next worker.
-        return mayBeDone && results[0] === null && (await this.#ended(claim, item, token, options));
-      } catch (error) {
-        mayBeDone ||= isDone && error instanceof ClientError && error.outcome !== "did not happen";
-        throw error;
-      }
-    });
-  }
-
-  /** Whether an item that is gone ended together with a claim, and not later with another one. */
-  #ended(claim: string, item: string, token: number, options: CallOptions): Promise<boolean> {
-    const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS } = options;
-    return withinTime({ ...options, timeoutMs }, this.#items.ports.timers, async (limit) => {
-      const endOf = async (key: string): Promise<number> => {
-        const ends = this.#both.watch(key, { from: token, only: "delete", ...limit });
-        for await (const { revision } of ends) return revision;
-        limit.signal?.throwIfAborted();
-        throw clientClosed();
-      };
-      try {
-        return (await endOf(claim)) === (await endOf(item));
-      } catch (error) {
-        // Nobody can tell any more by whom it was finished.
-        if (error instanceof CompactedError) return true;
-        throw error;
-      }
-    });
-  }
-
-  /** Until something is pushed or given back, or the lease is lost. */
-  async #wait(revision: number, lease: Lease, signal: AbortSignal | undefined): Promise<void> {
+    signal: AbortSignal | undefined,
+  ): Promise<void> {
     const ended = joinSignals(lease.signal, ...(signal === undefined ? [] : [signal]));
     try {
-      await nextChange(
-        this.#both,
-        { from: revision + 1, signal: ended.signal },
-        ({ key, type }) => key.startsWith("items/") === (type === "put"),
+      await nextChange(this.#keys, { from: revision + 1, signal: ended.signal }, (change) =>
+        change.type === "put"
+          ? keyText(change.entry.keyBytes)?.startsWith("items/") === true
+          : keyText(change.keyBytes)?.startsWith("claims/") === true,
       );
     } finally {
       ended.part();
@@ -254,38 +308,107 @@ export class Queue<Value = string> {
   }
 }
 
-export class QueueItem<Value> {
+/** An item that was moved out of a `Queue` because it kept failing. */
+export type DeadLetter<Value> = Job<Value>;
+
+/** The data of a queue item. It works with object spread and `JSON.stringify()`. */
+export class Job<Value> {
+  /** The item's unique ID, which is the same for every attempt. Use it to make the work idempotent. */
+  readonly id: string;
+  /**
+   * The value that was pushed.
+   *
+   * @throws ValueError if the codec cannot decode it; use `valueBytes` instead.
+   */
+  declare readonly value: Value;
+  /** The number of times that the item has been delivered, starting at 1. */
+  readonly attempts: number;
+  /** The error of the most recent `nack()` that reported one, or null. */
+  readonly lastError: string | null;
   readonly #entry: Entry<Value>;
-  readonly #lease: Lease;
-  readonly #end: (isDone: boolean, options: CallOptions) => Promise<boolean>;
 
   /** @internal */
-  constructor(
-    entry: Entry<Value>,
-    lease: Lease,
-    end: (isDone: boolean, options: CallOptions) => Promise<boolean>,
-  ) {
+  constructor(id: string, entry: Entry<Value>, record: AttemptRecord) {
+    this.id = id;
+    this.attempts = record.attempts;
+    this.lastError = record.error ?? null;
     this.#entry = entry;
+    Object.defineProperty(this, "value", { get: () => entry.value, enumerable: true });
+  }
+
+  /** The value as stored. */
+  get valueBytes(): Uint8Array {
+    return this.#entry.valueBytes;
+  }
+
+  /** Returns the item as plain data. A value that cannot be decoded is a hexadecimal string. */
+  toJSON(): object {
+    const { id, attempts, lastError } = this;
+    const { value } = this.#entry.toJSON() as { value: unknown };
+    return { id, value, attempts, lastError };
+  }
+}
+
+/** An item that `Queue.take()` has claimed for this worker. Call `ack()` or `nack()` when the work is over. */
+export class QueueItem<Value> extends Job<Value> {
+  readonly #claim: Claim<Value>;
+  readonly #lease: Lease;
+  readonly #storage: QueueStorage;
+  readonly #policy: RetryPolicy;
+
+  /** @internal */
+  constructor(claim: Claim<Value>, lease: Lease, storage: QueueStorage, policy: RetryPolicy) {
+    super(claim.id, claim.entry, claim.record);
+    this.#claim = claim;
     this.#lease = lease;
-    this.#end = end;
+    this.#storage = storage;
+    this.#policy = policy;
   }
 
-  get value(): Value {
-    return this.#entry.value;
-  }
-
-  /** Aborted when another worker may have the item. */
+  /** Aborted when this worker loses its claim, after which another worker may receive the item. */
   get signal(): AbortSignal {
     return this.#lease.signal;
   }
 
-  /** The work is done. False: it was lost to another worker meanwhile, who does it again. */
-  finish(options: CallOptions = {}): Promise<boolean> {
-    return this.#end(true, options);
+  /** Removes the item from the queue. Returns false if the claim was lost, so the item is delivered again. */
+  async ack(options: CallOptions = {}): Promise<boolean> {
+    checkOptions("ack()", options, callSchema);
+    return await this.#storage.ack(this.#claim, callOptions(options));
   }
 
-  /** Somebody else shall do it, or this worker later. */
+  /**
+   * Reports a failed attempt. The item is retried after a backoff, or moved to the dead letters once it has
+   * used `maxAttempts`. Returns which of these happened, or `"lost"` if this worker no longer had the claim.
+   */
+  async nack(options: NackOptions = {}): Promise<"retry" | "dead" | "lost"> {
+    // nack(error) is a natural way to write nack({ error }).
+    if (options instanceof Error) return await this.nack({ error: options });
+    checkOptions("nack()", options, nackSchema);
+    const call = callOptions(options);
+    const { error } = options;
+    const reported =
+      error == null ? {} : { error: String(error).slice(0, MAX_STORED_ERROR_LENGTH) };
+    const record = { ...this.#claim.record, ...reported };
+    const failed = { id: this.id, record, guard: this.#storage.held(this.#claim) };
+    if (options.retry === false || this.#policy.isExhausted(record)) {
+      return (await this.#storage.deadLetter(failed, call)) ? "dead" : "lost";
+    }
+    const delaySeconds = options.delaySeconds ?? this.#policy.delaySeconds(record);
+    return (await this.#storage.scheduleRetry(failed, delaySeconds, call)) ? "retry" : "lost";
+  }
+
+  /** @deprecated Use `ack()`. */
+  finish(options: CallOptions = {}): Promise<boolean> {
+    return this.ack(options);
+  }
+
+  /**
+   * Returns the item to the queue. The first three deliveries are not delayed.
+   *
+   * @deprecated Use `nack()`, or `nack({ delaySeconds: 0 })` for an immediate retry.
+   */
   async giveBack(options: CallOptions = {}): Promise<void> {
-    await this.#end(false, options);
+    checkOptions("giveBack()", options, callSchema);
+    await this.#storage.release(this.#claim, callOptions(options));
   }
 }

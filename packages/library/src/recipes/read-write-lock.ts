@@ -1,32 +1,41 @@
-/** Many readers or one writer. */
-
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
 import type { HoldOptions, LockHandle } from "./holding.ts";
+import { checkRecipe } from "./schemas.ts";
 import { enqueue } from "./waiters.ts";
 
 /**
- * Guarantees: a writer holds it alone, readers together, as long as their work is fenced (see LockHandle).
- * Nobody overtakes: readers that come after a waiting writer wait for it.
+ * A distributed lock for many readers or one writer. It is granted in the order of the requests, so readers that
+ * arrive after a waiting writer wait too. Fence the holder's writes as described for `LockHandle`.
  */
 export class ReadWriteLock {
   readonly #store: Store<string>;
   readonly #name: Key;
 
-  constructor(store: Store<unknown>, name: Key) {
+  /** Creates a lock whose keys are stored under `name/`. */
+  constructor(store: Store<unknown>, name: Key);
+  constructor(store: Store<unknown>, name: Key, options?: unknown) {
+    checkRecipe("ReadWriteLock", store, name, options);
     this.#store = store.text();
     this.#name = name;
   }
 
-  /** Together with other readers. */
+  /** Waits for shared access, which excludes writers. */
   read(options: HoldOptions = {}): Promise<LockHandle> {
     const mayRead = (ahead: readonly { readonly value: string }[]): boolean =>
       ahead.every(({ value }) => value === "read");
-    return enqueue(this.#store, this.#name, "read", options, mayRead);
+    return enqueue("ReadWriteLock.read()", this.#store, this.#name, "read", options, mayRead);
   }
 
-  /** Alone. */
+  /** Waits for exclusive access, which excludes readers and other writers. */
   write(options: HoldOptions = {}): Promise<LockHandle> {
-    return enqueue(this.#store, this.#name, "write", options, (ahead) => ahead.length === 0);
+    return enqueue(
+      "ReadWriteLock.write()",
+      this.#store,
+      this.#name,
+      "write",
+      options,
+      (ahead) => ahead.length === 0,
+    );
   }
 }

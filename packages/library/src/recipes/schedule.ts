@@ -1,38 +1,51 @@
-/** Work that is due again and again, and done by one process of many. */
-
+import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { ClientError, pause } from "@kvorum/client";
+import { checkedJsonCodec } from "../codecs.ts";
 import type { Key } from "../keys.ts";
 import { RENEWAL_RETRY_MS } from "../limits.ts";
+import { signalRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
+import { checkRecipe } from "./schemas.ts";
 import { soonAfterAbort } from "./soon-after-abort.ts";
 import { isPermanent } from "./transient-errors.ts";
 
+const scheduleSchema: Schema = {
+  options: { everyMs: must.positive },
+  mistakes: [[["cron", "offsetMs", "startAt", "timezone"], "runs are due at multiples of everyMs"]],
+};
+const runSchema: Schema = { options: { signal: signalRule } };
+
 /**
- * Guarantees: each due time is taken by one process at most, whoever's clock gets there first; clocks
- * that differ by less than the interval do no harm. A run whose process dies is not repeated: work
- * that must not be lost belongs into a Queue, which this can fill.
+ * Runs a periodic task on at most one of many processes per interval. It tolerates clock skew smaller than the
+ * interval. A run whose process crashes is not repeated; for work that must not be lost, push it to a `Queue`.
  */
 export class Schedule {
   readonly #store: Store<number>;
   readonly #key: Key;
   readonly #everyMs: number;
 
-  /** @param options.everyMs - due times are multiples of it since the Unix epoch. */
+  /**
+   * Creates a schedule that is stored under the key `name`.
+   *
+   * @param options.everyMs - the interval. Runs are due at its multiples since the Unix epoch.
+   */
   constructor(store: Store<unknown>, name: Key, options: { readonly everyMs: number }) {
-    if (!(options.everyMs > 0)) throw new TypeError("everyMs is a positive number");
-    this.#store = store.json<number>();
+    checkRecipe("Schedule", store, name, options, scheduleSchema);
+    checkArgument("new Schedule()", "everyMs", options.everyMs, must.positive);
+    this.#store = store.values(checkedJsonCodec<number>("a number", Number.isFinite));
     this.#key = name;
     this.#everyMs = options.everyMs;
   }
 
   /**
-   * Runs the work for the due times that this process takes, until the signal is aborted. It outlasts
-   * servers that are away or out of order for a while, and rejects where they refuse it.
+   * Calls `work` for each due time that this process claims, until `signal` is aborted. It survives outages, and
+   * rejects if `work` throws or the server denies access.
    */
   async run(
     work: (due: Date) => void | Promise<void>,
     options: { readonly signal: AbortSignal },
   ): Promise<void> {
+    checkOptions("Schedule.run()", options, runSchema);
     const { signal } = options;
     const { clock, timers } = this.#store.ports;
     const ended = AbortSignal.any([signal, this.#store.closing]);
@@ -46,7 +59,7 @@ export class Schedule {
     }
   }
 
-  /** Who ends the schedule does not wait for a silent server; a run that was taken meanwhile is left out. */
+  /** An abort does not wait for an unresponsive server. A due time that is claimed after it is skipped. */
   #takeUntilAborted(due: number, signal: AbortSignal): Promise<"taken" | "gone" | "open"> {
     const { timers } = this.#store.ports;
     const drop = (): Promise<void> => Promise.resolve();
@@ -59,8 +72,8 @@ export class Schedule {
   }
 
   /**
-   * "taken" for the one process that has this due time, "open" while no server can tell. The first one ever
-   * starts the schedule.
+   * Returns "taken" in the one process that claims this due time, and "open" if the outcome is unknown and the
+   * claim may be retried. The very first call only starts the schedule.
    */
   async #take(due: number): Promise<"taken" | "gone" | "open"> {
     let isMine = false;
@@ -74,7 +87,7 @@ export class Schedule {
       return isMine ? "taken" : "gone";
     } catch (error) {
       if (!(error instanceof ClientError) || isPermanent(error)) throw error;
-      // A write without an answer may have taken it, for nobody to run: it must not run twice.
+      // A write without a response may have claimed the due time. Skipping it is safer than running twice.
       return isWritten && error.outcome === "may have happened" ? "gone" : "open";
     }
   }

@@ -1,31 +1,37 @@
-/** At most so many at a time. */
-
+import { checkArgument, must, type Schema } from "@kvorum/base/options";
 import type { Key } from "../keys.ts";
 import type { Store } from "../store.ts";
 import type { HoldOptions, LockHandle } from "./holding.ts";
+import { checkRecipe, misplacedHoldOptions } from "./schemas.ts";
 import { enqueue } from "./waiters.ts";
 
+const schema: Schema = {
+  options: { permits: must.positiveCount },
+  mistakes: [misplacedHoldOptions],
+};
+
 /**
- * Guarantees: no more than `permits` holders at once, as long as their work is fenced (see LockHandle);
- * first come, first served. All users have to agree on the number.
+ * A distributed semaphore with at most `permits` holders at a time, granted in the order of the requests. All
+ * clients must use the same number of permits. Fence the holders' writes as described for `LockHandle`.
  */
 export class Semaphore {
   readonly #store: Store<string>;
   readonly #name: Key;
   readonly #permits: number;
 
+  /** Creates a semaphore whose keys are stored under `name/`. */
   constructor(store: Store<unknown>, name: Key, options: { readonly permits: number }) {
+    checkRecipe("Semaphore", store, name, options, schema);
     const { permits } = options;
-    if (!Number.isInteger(permits) || permits < 1) {
-      throw new TypeError("a semaphore has at least one permit");
-    }
+    checkArgument("new Semaphore()", "permits", permits, must.positiveCount);
     this.#store = store.text();
     this.#name = name;
     this.#permits = permits;
   }
 
+  /** Waits for one permit. Release the returned handle to give it back. */
   acquire(options: HoldOptions = {}): Promise<LockHandle> {
     const mayProceed = (ahead: readonly unknown[]): boolean => ahead.length < this.#permits;
-    return enqueue(this.#store, this.#name, "permit", options, mayProceed);
+    return enqueue("Semaphore.acquire()", this.#store, this.#name, "permit", options, mayProceed);
   }
 }

@@ -1,69 +1,122 @@
-/** Services by name, with the instances of each that are alive. */
+/** Service registration and discovery. */
 
+import {
+  aliased,
+  checkArgument,
+  checkOptions,
+  must,
+  type Schema,
+  warnOnce,
+} from "@kvorum/base/options";
 import { ClientError } from "@kvorum/client";
+import { checkedJsonCodec } from "../codecs.ts";
 import type { Entry } from "../entry.ts";
 import type { Lease } from "../lease.ts";
 import { DEFAULT_TTL_SECONDS, RENEWAL_RETRY_MS } from "../limits.ts";
 import { type CallOptions, callOptions } from "../options.ts";
+import { callRules, callSchema, ttlRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
-import { LiveMap } from "./live-map.ts";
+import { LiveMap, type LiveOptions } from "./live-map.ts";
+import { checkRecipe } from "./schemas.ts";
 
+/** One instance of a service in a `ServiceRegistry`. */
 export interface ServiceInstance {
-  /** Where it is reached, such as `10.0.0.7:8080`. */
+  /** The address that clients connect to, such as `10.0.0.7:8080`. */
   readonly address: string;
-  /** Whatever else its users need: a version, a zone, a weight. */
+  /** Further information for clients, such as a version, zone or weight. */
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
+/** Release 0.1.0 stored any object that a JavaScript caller passed, so `address` may be absent. */
+const instanceCodec = checkedJsonCodec<ServiceInstance>(
+  'a service instance such as { address: "host:port" }',
+  (value) => must.object.accepts(value) && typeof (Object(value).address ?? "") === "string",
+);
+
+const registerSchema: Schema = {
+  options: { ...callRules, ttlSeconds: ttlRule, id: aliased(must.string, "instanceId") },
+  mistakes: [
+    [["metadata", "address"], "it belongs to the instance"],
+    [["lease"], "a registration has its own lease"],
+  ],
+};
+
 /**
- * Guarantees: an instance is listed while its process lives, and at most its TTL longer. A registration
- * whose lease was lost is made again by itself: that is safe, since nobody else wants its key.
+ * Service discovery. An instance is listed while its process runs, and for at most its TTL after a crash. If its
+ * lease is lost, for example in an outage, it registers again automatically.
  */
 export class ServiceRegistry {
   readonly #store: Store<ServiceInstance>;
 
-  /** @param prefix - where the registry is kept. */
+  /**
+   * Creates a registry. Instances are stored as JSON under `<prefix><service>/<id>`, so the service `api` also
+   * lists the instances of `api/v2`.
+   *
+   * @param prefix - default `services/`.
+   */
   constructor(store: Store<unknown>, prefix = "services/") {
-    this.#store = store.namespace(prefix).json<ServiceInstance>();
+    checkRecipe("ServiceRegistry", store, prefix, undefined);
+    this.#store = store.namespace(prefix).values(instanceCodec);
   }
 
-  /** Lists an instance until the registration is closed. Resolves when it can be found. */
+  /**
+   * Registers an instance until the returned registration is closed.
+   *
+   * @param options.ttlSeconds - how long the instance stays listed after a crash. Default 15.
+   * @param options.id - the ID of the instance. Default: a random UUID.
+   */
   async register(
     service: string,
     instance: ServiceInstance,
     options: CallOptions & { readonly ttlSeconds?: number; readonly id?: string } = {},
   ): Promise<Registration> {
+    checkOptions("register()", options, registerSchema);
     const { ttlSeconds = DEFAULT_TTL_SECONDS, id = crypto.randomUUID() } = options;
-    const registration = new Registration(this.#store, `${service}/${id}`, instance, ttlSeconds);
+    const registration = new Registration(
+      this.#store,
+      prefixOf("register()", service) + id,
+      instance,
+      ttlSeconds,
+    );
     await registration.renew(callOptions(options));
     return registration;
   }
 
-  /** The instances that are alive now. */
+  /** Returns the current instances of a service. A malformed entry is skipped with a process warning. */
   instances(service: string, options?: CallOptions): Promise<readonly ServiceInstance[]>;
-  /** For `names.map(registry.instances, registry)`. */
+  /** Returns the current instances of a service. This overload lets you pass the method as a callback. */
   instances(service: string): Promise<readonly ServiceInstance[]>;
   async instances(service: string, options: CallOptions = {}): Promise<readonly ServiceInstance[]> {
-    const entries = await this.#store.getAll({ prefix: `${service}/` }, options);
+    checkOptions("instances()", options, callSchema);
+    const range = { prefix: prefixOf("instances()", service) };
+    const entries = await this.#store.getAll(range, callOptions(options));
     return entries.flatMap((entry) => readable(entry));
   }
 
-  /** The same, kept up to date: for whoever calls the service again and again. */
-  follow(service: string, options: CallOptions = {}): Promise<LiveMap<ServiceInstance>> {
-    return LiveMap.open(this.#store, { prefix: `${service}/` }, options);
+  /** Returns the instances of a service as a `LiveMap`. A malformed entry keeps its last good value. */
+  async follow(service: string, options: LiveOptions = {}): Promise<LiveMap<ServiceInstance>> {
+    return await LiveMap.open(this.#store, { prefix: prefixOf("follow()", service) }, options);
   }
 }
 
-/** None for a value that is no JSON, and so from somebody else. */
+function prefixOf(call: string, service: string): string {
+  checkArgument(call, "service", service, must.string);
+  return `${service}/`;
+}
+
+/** Returns no instance for a malformed value. */
 function readable(entry: Entry<ServiceInstance>): readonly ServiceInstance[] {
   try {
     return [entry.value];
-  } catch {
+  } catch (error) {
+    warnOnce(`skipped an unreadable value: ${(error as Error).message}`);
     return [];
   }
 }
 
+/** A registered service instance; see `ServiceRegistry.register()`. */
 export class Registration {
+  /** The key of the instance, `<service>/<id>`, relative to the registry's prefix. */
   readonly key: string;
   readonly #store: Store<ServiceInstance>;
   readonly #ttlSeconds: number;
@@ -84,16 +137,16 @@ export class Registration {
     this.#ttlSeconds = ttlSeconds;
   }
 
-  /** @internal Under a new lease; again, when that is lost. */
+  /** Registers the instance under a new lease, and again whenever that lease is lost. This is automatic. */
   async renew(options: CallOptions = {}): Promise<void> {
     const lease = await this.#store.lease(this.#ttlSeconds, options);
-    // Before the put, so that close() also ends what is on its way.
+    // Set before the put, so that close() also removes a put that is in flight.
     this.#lease = lease;
     try {
       if (!this.#isClosed) await this.#store.put(this.key, this.#instance, { ...options, lease });
     } catch (error) {
       await lease.release().catch(() => {
-        // It is renewed no more and runs out; the first error is what counts.
+        // The lease is no longer renewed and expires; the caller needs the original error.
       });
       throw error;
     }
@@ -102,25 +155,30 @@ export class Registration {
     else lease.signal.addEventListener("abort", () => this.#heal(), { once: true });
   }
 
-  /** Shows another address or other metadata. */
+  /** Replaces the address and metadata of the instance. */
   update(instance: ServiceInstance, options?: CallOptions): Promise<void>;
-  /** For `instances.map(registration.update, registration)`. */
+  /** Replaces the address and metadata. This overload lets you pass the method as a callback. */
   update(instance: ServiceInstance): Promise<void>;
   async update(instance: ServiceInstance, options: CallOptions = {}): Promise<void> {
+    checkOptions("Registration.update()", options, callSchema);
+    // An invalid instance must fail here, not in a later automatic renewal.
+    instanceCodec.encode(instance);
     this.#instance = instance;
     const lease = this.#lease;
-    if (lease?.isAlive) await this.#store.put(this.key, instance, { ...options, lease });
+    if (lease?.isAlive)
+      await this.#store.put(this.key, instance, { ...callOptions(options), lease });
   }
 
-  /** Resolves when nobody can find the instance any more. */
+  /** Deregisters the instance. */
   close(options?: CallOptions): Promise<void>;
-  /** For `promise.then(registration.close.bind(registration))`. */
+  /** Deregisters the instance. This overload lets you pass the method as a callback. */
   close(): Promise<void>;
   async close(options: CallOptions = {}): Promise<void> {
     this.#isClosed = true;
     await this.#lease?.release(options);
   }
 
+  /** Calls `close()` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
   }

@@ -1,12 +1,12 @@
-/** Giving up without waiting for a server that may be silent. */
+/** Cancellation that does not wait for an unresponsive server. */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import { allowManyListeners, canceledError } from "@kvorum/client";
 import { CLEANUP_GRACE_MS } from "../limits.ts";
 
 /**
- * Settles as the work does. Once the signal is aborted the work has a moment to clean up; then this rejects
- * as a canceled call does, and the work goes on by itself. What it still yields is dropped.
+ * Settles like `work`. Once the signal is aborted, the work has CLEANUP_GRACE_MS to clean up. After that this
+ * rejects like a canceled call, and the work continues in the background; a late result is passed to `drop`.
  */
 export function soonAfterAbort<Result>(
   work: Promise<Result>,
@@ -37,7 +37,7 @@ export function soonAfterAbort<Result>(
         resolve(result);
         if (!isLeft) return;
         drop(result).catch(() => {
-          // It ends with its lease.
+          // The result expires with its lease.
         });
       },
       (error: unknown) => {

@@ -1,37 +1,45 @@
-/** Messages for everybody who listens. */
-
+import { checkOptions, type Schema } from "@kvorum/base/options";
 import type { Key } from "../keys.ts";
 import type { CallOptions } from "../options.ts";
+import { signalRule, startRevisionRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
+import { checkRecipe } from "./schemas.ts";
+
+const subscribeSchema: Schema = { options: { signal: signalRule, from: startRevisionRule } };
 
 /**
- * Guarantees: a subscriber gets every message that was published after it subscribed, once and in
- * order, also across broken connections. Messages are not kept for those who come later, but for a
- * subscriber that says from which revision on it wants them.
+ * Publish-subscribe messaging. A subscriber receives each message that is published after its loop starts, once
+ * and in order, even across reconnects. Earlier messages are available through `from` until they are compacted.
  */
 export class Topic<Value = string> {
   readonly #store: Store<Value>;
   readonly #key: Key;
 
-  constructor(store: Store<Value>, name: Key) {
+  /** Creates a topic that is stored under the key `name`. Messages use the codec of `store`. */
+  constructor(store: Store<Value>, name: Key);
+  constructor(store: Store<Value>, name: Key, options?: unknown) {
+    checkRecipe("Topic", store, name, options);
     this.#store = store;
     this.#key = name;
   }
 
-  /** Resolves with the message's revision. */
+  /** Publishes a message and returns its revision. */
   async publish(message: Value, options: CallOptions = {}): Promise<number> {
     return (await this.#store.put(this.#key, message, options)).revision;
   }
 
   /**
-   * A message that the codec cannot read throws when it is asked for, so that it can be passed over.
+   * Yields messages until `signal` is aborted. If a message cannot be decoded, reading its `message` property
+   * throws, so you can skip it and continue.
    *
-   * @param options.from - the first revision that is wanted; by default the next one.
+   * @param options.from - the revision of the first message to receive. Default: the next one.
    */
   async *subscribe(
     options: { readonly signal?: AbortSignal; readonly from?: number } = {},
   ): AsyncGenerator<{ readonly message: Value; readonly revision: number }, void, void> {
-    for await (const change of this.#store.watch(this.#key, { ...options, only: "put" })) {
+    checkOptions("Topic.subscribe()", options, subscribeSchema);
+    const watch = { ...(options.signal && { signal: options.signal }), from: options.from ?? 0 };
+    for await (const change of this.#store.watch(this.#key, { ...watch, only: "put" })) {
       if (change.type === "put") yield received(change);
     }
   }

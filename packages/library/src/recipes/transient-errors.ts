@@ -1,9 +1,9 @@
-/** Errors that a long wait outlasts, and those that no wait can mend. */
+/** Classifies errors as transient (worth retrying) or permanent. */
 
 import { ClientError } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
 
-/** Servers that are away, have no leader or too much to do, and a lease that somebody has ended. */
+/** True if the servers are unreachable, leaderless or overloaded, or if a lease was revoked. */
 export function isTransient(error: unknown): boolean {
   if (!(error instanceof ClientError) || error.code === "ClientClosed") return false;
   return (
@@ -14,13 +14,13 @@ export function isTransient(error: unknown): boolean {
   );
 }
 
-const REFUSALS: ReadonlySet<number> = new Set([
+const PERMANENT_STATUSES: ReadonlySet<number> = new Set([
   GrpcStatus.InvalidArgument,
   GrpcStatus.PermissionDenied,
   GrpcStatus.Unauthenticated,
 ]);
 
-/** Servers that take no such call from this program, such as one with a wrong password. */
+/** True if a retry cannot succeed, for example because of a wrong password. */
 export function isPermanent(error: ClientError): boolean {
-  return error.code === "ClientClosed" || REFUSALS.has(error.status);
+  return error.code === "ClientClosed" || PERMANENT_STATUSES.has(error.status);
 }

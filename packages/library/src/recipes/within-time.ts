@@ -1,11 +1,11 @@
-/** Waiting for others no longer than the program wants to. */
+/** Applies `timeoutMs` to a wait that takes several calls. */
 
 import type { Timers } from "@kvorum/base";
-import { deadlineError } from "@kvorum/client";
+import { ClientError, deadlineError } from "@kvorum/client";
 import type { WaitOptions } from "../options.ts";
 import { joinSignals } from "./joined-signal.ts";
 
-/** Waits with a signal that is aborted when the time is over too; then it rejects as any call does. */
+/** Runs `wait` with a signal that is also aborted after `timeoutMs`; it then rejects like a call that timed out. */
 export async function withinTime<Result>(
   { signal, timeoutMs = null }: WaitOptions,
   timers: Timers,
@@ -19,7 +19,9 @@ export async function withinTime<Result>(
     return await wait({ signal: joined.signal });
   } catch (error) {
     if (!limit.signal.aborted || signal?.aborted) throw error;
-    throw deadlineError({ isSent: true, reason: `waited for ${timeoutMs} ms` });
+    // If no server was reachable, the canceled call says why.
+    const cause = error instanceof ClientError ? error.cause : undefined;
+    throw deadlineError({ isSent: true, reason: `waited for ${timeoutMs} ms`, cause });
   } finally {
     timer.cancel();
     joined.part();

@@ -1,0 +1,218 @@
+/**
+ * The keys of a queue and the transactions on them. All keys are under `<name>/`:
+ *
+ * - `items/<id>`: the encoded value. IDs sort by priority, then by push order.
+ * - `claims/<id>`: exists while the item is unavailable. It is attached to a worker's lease, or to a lease
+ *   that is not renewed and expires when a retry delay is over. Delays therefore use the server's clock.
+ * - `attempts/<id>`: an AttemptRecord, from the first claim on.
+ * - `dead/<id>` and `dead-attempts/<id>`: the value and record of a dead letter.
+ *
+ * Release 0.1.0 knows only `items/` and `claims/`, so its workers and producers can share a queue with this
+ * one. They respect delays, but do not count attempts.
+ */
+
+import { utf8ToBytes } from "@kvorum/base";
+import { ClientError } from "@kvorum/client";
+import { clientClosed } from "../client-closed.ts";
+import type { Entry } from "../entry.ts";
+import { keyText } from "../keys.ts";
+import type { Lease } from "../lease.ts";
+import { DEFAULT_CALL_TIMEOUT_MS } from "../limits.ts";
+import type { CallOptions } from "../options.ts";
+import type { Store } from "../store.ts";
+import type { Condition, Operation } from "../transaction.ts";
+import { CompactedError } from "../watch.ts";
+import { withinTime } from "./within-time.ts";
+
+export interface AttemptRecord {
+  /** The number of times that the item was delivered. */
+  readonly attempts: number;
+  /** The last attempt is over and its retry has been scheduled. */
+  readonly isScheduled?: boolean;
+  /** The error that the latest nack() reported. */
+  readonly error?: string;
+}
+
+/** An unclaimed item, and the conditions that pass as long as that is so and its record is unchanged. */
+export interface Candidate {
+  readonly id: string;
+  readonly record: AttemptRecord;
+  readonly guard: readonly Condition<Uint8Array>[];
+}
+
+const NO_VALUE = new Uint8Array(0);
+
+/** A missing or malformed record counts as no attempts, so that it cannot block its item. */
+export function parseRecord(entry: Entry<unknown> | null | undefined): AttemptRecord {
+  try {
+    const record = JSON.parse(keyText(entry?.valueBytes ?? NO_VALUE) ?? "") as AttemptRecord;
+    return Number.isSafeInteger(record.attempts) ? record : { attempts: 0 };
+  } catch {
+    return { attempts: 0 };
+  }
+}
+
+function encodeRecord(record: AttemptRecord): Uint8Array {
+  return utf8ToBytes(JSON.stringify(record));
+}
+
+export class QueueStorage {
+  readonly #keys: Store<Uint8Array>;
+
+  /** @param keys - the namespace `<name>/`. */
+  constructor(keys: Store<unknown>) {
+    this.#keys = keys.bytes();
+  }
+
+  async candidate(id: string, call: CallOptions): Promise<Candidate> {
+    const record = await this.#keys.entry(`attempts/${id}`, call);
+    const guard = [
+      { key: `items/${id}`, exists: true },
+      { key: `claims/${id}`, exists: false },
+      { key: `attempts/${id}`, revision: record?.revision ?? 0 },
+    ];
+    return { id, record: parseRecord(record), guard };
+  }
+
+  /** Claims an item and counts the attempt. Returns null if another worker was faster. */
+  async claim<Value>(
+    { id, record, guard }: Candidate,
+    lease: Lease,
+    values: Store<Value>,
+    call: CallOptions,
+  ): Promise<Claim<Value> | null> {
+    const next = { ...record, attempts: record.attempts + 1, isScheduled: false };
+    const outcome = await this.#keys.transaction(
+      {
+        if: guard,
+        do: [
+          { put: `claims/${id}`, value: NO_VALUE, lease },
+          { put: `attempts/${id}`, value: encodeRecord(next) },
+          { get: `claims/${id}` },
+          { get: `items/${id}` },
+        ],
+      },
+      call,
+    );
+    if (!outcome.succeeded) return null;
+    const [, , claim, item] = outcome.results;
+    const entry = values.recode(item!);
+    return { id, record: next, entry, token: claim!.revision, mayBeAcked: false };
+  }
+
+  /** The condition that passes while a claim is held. Scheduling a retry overwrites the claim's key. */
+  held({ id, token }: Claim<unknown>): readonly Condition<Uint8Array>[] {
+    return [{ key: `claims/${id}`, revision: token }];
+  }
+
+  /** Deletes an item. Returns false if the claim was lost. */
+  async ack(claim: Claim<unknown>, call: CallOptions): Promise<boolean> {
+    const { id } = claim;
+    try {
+      const { succeeded, results } = await this.#keys.transaction(
+        {
+          if: this.held(claim),
+          do: [{ delete: `claims/${id}` }, { delete: `items/${id}` }, { delete: `attempts/${id}` }],
+          else: [{ get: `items/${id}` }],
+        },
+        call,
+      );
+      if (succeeded) return true;
+      // An earlier ack without a response may have deleted the item, or another worker did.
+      return claim.mayBeAcked && results[0] === null && (await this.#wasAckedBy(claim, call));
+    } catch (error) {
+      claim.mayBeAcked ||= error instanceof ClientError && error.outcome !== "did not happen";
+      throw error;
+    }
+  }
+
+  /** Makes a claimed item available again immediately, without recording a failure. */
+  async release(claim: Claim<unknown>, call: CallOptions): Promise<void> {
+    await this.#run(this.held(claim), [{ delete: `claims/${claim.id}` }], call);
+  }
+
+  /** Makes an item available again after a delay. Returns false if `guard` fails. */
+  async scheduleRetry(
+    { id, record, guard }: Candidate,
+    delaySeconds: number,
+    call: CallOptions,
+  ): Promise<boolean> {
+    const key = `claims/${id}`;
+    const delay: Operation<Uint8Array> =
+      delaySeconds === 0
+        ? { delete: key }
+        : { put: key, value: NO_VALUE, lease: await this.#keys.expiringLease(delaySeconds, call) };
+    const value = encodeRecord({ ...record, isScheduled: true });
+    return await this.#run(guard, [delay, { put: `attempts/${id}`, value }], call);
+  }
+
+  /** Moves an item to the dead letters. Returns false if `guard` fails. */
+  async deadLetter({ id, record, guard }: Candidate, call: CallOptions): Promise<boolean> {
+    const item = await this.#keys.entry(`items/${id}`, call);
+    if (item === null) return false;
+    const operations = [
+      { put: `dead/${id}`, value: item.valueBytes },
+      { put: `dead-attempts/${id}`, value: encodeRecord(record) },
+      ...["items", "claims", "attempts"].map((kind) => ({ delete: `${kind}/${id}` })),
+    ];
+    return await this.#run(guard, operations, call);
+  }
+
+  /** Deletes a dead letter, and with `requeue` makes it an item again. Returns false if there is none. */
+  async removeDeadLetter(id: string, requeue: boolean, call: CallOptions): Promise<boolean> {
+    const dead = await this.#keys.entry(`dead/${id}`, call);
+    if (dead === null) return false;
+    const operations = [
+      { delete: `dead/${id}` },
+      { delete: `dead-attempts/${id}` },
+      ...(requeue ? [{ put: `items/${id}`, value: dead.valueBytes }] : []),
+    ];
+    return await this.#run([{ key: `dead/${id}`, revision: dead.revision }], operations, call);
+  }
+
+  /** If the queue is empty, deletes the records of items that a worker of release 0.1.0 finished. */
+  async deleteOrphanedRecords(call: CallOptions): Promise<void> {
+    const records = { prefix: "attempts/" };
+    if ((await this.#keys.count(records, call)) === 0) return;
+    await this.#run([{ key: { prefix: "items/" }, exists: false }], [{ delete: records }], call);
+  }
+
+  async #run(
+    conditions: readonly Condition<Uint8Array>[],
+    operations: readonly Operation<Uint8Array>[],
+    call: CallOptions,
+  ): Promise<boolean> {
+    return (await this.#keys.transaction({ if: conditions, do: operations }, call)).succeeded;
+  }
+
+  /** Returns whether a deleted item was deleted in the same revision as this claim. */
+  #wasAckedBy({ id, token }: Claim<unknown>, call: CallOptions): Promise<boolean> {
+    const { timeoutMs = DEFAULT_CALL_TIMEOUT_MS } = call;
+    return withinTime({ ...call, timeoutMs }, this.#keys.ports.timers, async (limit) => {
+      const deletedAt = async (key: string): Promise<number> => {
+        const deletions = this.#keys.watch(key, { from: token, only: "delete", ...limit });
+        for await (const { revision } of deletions) return revision;
+        limit.signal?.throwIfAborted();
+        throw clientClosed();
+      };
+      try {
+        return (await deletedAt(`claims/${id}`)) === (await deletedAt(`items/${id}`));
+      } catch (error) {
+        // The history no longer shows which worker it was, but the item is done either way.
+        if (error instanceof CompactedError) return true;
+        throw error;
+      }
+    });
+  }
+}
+
+/** A worker's claim on an item. */
+export interface Claim<Value> {
+  readonly id: string;
+  readonly record: AttemptRecord;
+  readonly entry: Entry<Value>;
+  /** The revision of the claim's key. */
+  readonly token: number;
+  /** An ack was sent, but its outcome is unknown. */
+  mayBeAcked: boolean;
+}
