@@ -5,33 +5,55 @@
  * Not here: signals, exit codes and the file mode mask of the process; those are the program's own.
  */
 
+import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { decideStart, type ServerConfig, StartRefused } from "@kvorum/server";
 import type { LogSink } from "@kvorum/telemetry";
 import { startWithDiscovery } from "./discovery/start.ts";
 import { processSurroundings } from "./process/surroundings.ts";
 
+/** Options for `startMember()`. */
 export interface EmbeddedMemberOptions {
   /** Flags of `etcd` without their dashes: `{ "data-dir": "data", "snapshot-count": 10_000 }`. */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
   /**
-   * Gets each line of the member's log, without its line end. By default nobody does. What it throws
-   * becomes a warning of the process, once.
+   * Receives each line of the member's log, without its newline. By default the log is discarded. The first
+   * exception that it throws becomes a process warning.
    */
   readonly log?: (line: string) => void;
 }
 
+/** A member that runs in this process; see `startMember()`. */
 export interface EmbeddedMember {
   /** Where clients connect: --listen-client-urls, with the port that was taken for a port of 0. */
   readonly clientUrls: readonly string[];
-  /** Resolves with the error that ended the member; never after `stop`. */
+  /** Resolves with the error if the member fails. It does not resolve after `stop()`. */
   readonly failure: Promise<unknown>;
-  /** Resolves when all is on disk and every socket is closed. */
+  /** Stops the member. Resolves when all data is on disk and every socket is closed. */
   stop(): Promise<void>;
+  /** Calls `stop()` at the end of an `await using` block. */
   [Symbol.asyncDispose](): Promise<void>;
 }
 
-/** Resolves when clients are served. @throws Error that says why the start was refused */
+const schema: Schema = {
+  options: { flags: must.object, log: must.function },
+  mistakes: [
+    [
+      ["dataDir", "name", "port", "listenClientUrls", "listenPeerUrls", "initialCluster", "args"],
+      'set it in "flags"',
+    ],
+  ],
+};
+
+/** Starts a member in this process. Resolves when it serves clients, or rejects with the reason why it cannot. */
 export async function startMember(options: EmbeddedMemberOptions = {}): Promise<EmbeddedMember> {
+  checkOptions("startMember()", options, schema);
+  for (const [name, value] of Object.entries(options.flags ?? {})) {
+    // Otherwise an unset variable would become a data directory named "undefined".
+    checkArgument("startMember()", name, value, {
+      expected: "a value",
+      accepts: () => value != null,
+    });
+  }
   const output = new StartLog(options.log ?? (() => undefined));
   const flags = Object.entries(options.flags ?? {}).map(([name, value]) => `--${name}=${value}`);
   const decision = decideStart({

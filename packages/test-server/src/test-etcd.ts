@@ -3,6 +3,7 @@
  * production; they keep their data in memory and take free ports.
  */
 
+import { aliased, checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
 import { freePorts } from "@kvorum/base/system";
 import { Etcd, type EtcdOptions } from "@kvorum/library";
 import { ClientRelay } from "./client-relay.ts";
@@ -11,19 +12,30 @@ import { CLUSTER_STEP_MS, LONE_STEP_MS, MAX_MEMBERS } from "./limits.ts";
 import { Links } from "./links.ts";
 import { TestMember } from "./test-member.ts";
 
+/** Options for `startEtcd()`. */
 export interface TestEtcdOptions {
-  /** Members of one cluster. Default 1. */
+  /** The number of members, from 1 to 7. Default 1. */
   readonly members?: number;
-  /** Of the first member, for clients; the others take the next ones. Default: free ports. */
+  /** The client port of the first member; the others use the following ports. Default: free ports. */
   readonly port?: number;
   /** Flags of `etcd` without their dashes, for all members: `{ "max-txn-ops": 1000 }`. */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
-  /** Gets each line of the members' logs. */
+  /** Receives each line of the members' logs. */
   readonly log?: (line: string) => void;
 }
 
-/** Resolves when clients are served. */
+const schema: Schema = {
+  options: {
+    members: aliased(must.number, "nodes", "size", "count"),
+    port: must.count,
+    flags: aliased(must.object, "args"),
+    log: must.function,
+  },
+};
+
+/** Starts an in-memory cluster in this process, and resolves when it serves clients. */
 export async function startEtcd(options: TestEtcdOptions = {}): Promise<TestEtcd> {
+  checkOptions("startEtcd()", options, schema);
   const { members: count = 1, port = 0, flags = {}, log = null } = options;
   if (!Number.isInteger(count) || count < 1 || count > MAX_MEMBERS) {
     throw new TypeError(`a test cluster has 1 to ${MAX_MEMBERS} members`);
@@ -70,7 +82,9 @@ export async function startEtcd(options: TestEtcdOptions = {}): Promise<TestEtcd
   }
 }
 
+/** A running test cluster; see `startEtcd()`. */
 export class TestEtcd {
+  /** The members, which can be stopped, started and paused individually. */
   readonly members: readonly TestMember[];
   readonly #relays: readonly ClientRelay[];
   readonly #time: ElasticTime;
@@ -90,17 +104,17 @@ export class TestEtcd {
     this.#links = options.links;
   }
 
-  /** Where clients of any kind find the members. */
+  /** The client URLs of all members. */
   get endpoints(): readonly string[] {
     return this.members.map(({ url }) => url);
   }
 
-  /** Of the first member. */
+  /** The client URL of the first member. */
   get url(): string {
     return this.members[0]!.url;
   }
 
-  /** A client of all members, closed with the server. */
+  /** Creates a client for all members. It is closed when the server stops. */
   client(options: Omit<EtcdOptions, "endpoints"> = {}): Etcd {
     const client = new Etcd({ ...options, endpoints: this.endpoints });
     this.#clients.add(client);
@@ -108,16 +122,18 @@ export class TestEtcd {
   }
 
   /**
-   * Lets time pass for the members: leases end, elections time out. Clients keep the machine's time:
-   * a lease that this process renews ends here all the same.
+   * Advances the members' clock, so that leases expire and elections time out. Clients keep real time, so
+   * even a lease that this process renews expires.
    */
   async advance(durationMs: number): Promise<void> {
+    checkArgument("advance()", "durationMs", durationMs, must.nonNegative);
     const stepMs = this.members.length === 1 ? LONE_STEP_MS : CLUSTER_STEP_MS;
     await this.#time.push(durationMs, stepMs);
   }
 
   /** Cuts members off from each other: `partition(["m1"], ["m2", "m3"])`. Clients reach all. */
   partition(...groups: readonly (readonly string[])[]): void {
+    for (const group of groups) checkArgument("partition()", "each group", group, must.strings);
     for (const name of groups.flat()) {
       if (!this.members.some((member) => member.name === name)) {
         throw new TypeError(`there is no member ${name}`);
@@ -126,12 +142,12 @@ export class TestEtcd {
     this.#links.divide(groups);
   }
 
-  /** All members reach each other again. */
+  /** Removes all partitions. */
   heal(): void {
     this.#links.divide([]);
   }
 
-  /** Removes all keys, leases, users, roles and alarms, between two tests. Revisions go on. */
+  /** Deletes all v3 and v2 keys, leases, v3 users and roles, and alarms. Revisions are not reset. */
   async reset(): Promise<void> {
     this.heal();
     using client = new Etcd({ endpoints: this.endpoints });
@@ -144,15 +160,17 @@ export class TestEtcd {
     for (const user of await auth.users()) await auth.deleteUser(user);
     for (const role of await auth.roles()) await auth.deleteRole(role);
     for (const alarm of await maintenance.alarms()) await maintenance.disarm(alarm);
+    for (const member of this.members) await member.clearV2Keys();
   }
 
-  /** Ends clients and members; resolves when every socket is closed. */
+  /** Closes the clients and stops the members. Resolves when every socket is closed. */
   async stop(): Promise<void> {
     for (const client of this.#clients) client.close();
     await Promise.all(this.members.map((member) => member.stop()));
     await Promise.all(this.#relays.map((relay) => relay.close()));
   }
 
+  /** Calls `stop()` at the end of an `await using` block. */
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stop();
   }

@@ -5,19 +5,22 @@ import { startEtcd, type TestEtcd, type TestEtcdOptions } from "./test-etcd.ts";
 
 type Hook = (work: () => Promise<void>) => unknown;
 
-/** What test runners have: `node:test`, `vitest`, or the globals of jest and mocha. */
+/** The hooks of a test runner: `node:test`, `vitest`, or the globals of jest and mocha. */
 export type TestHooks =
   | { readonly before: Hook; readonly beforeEach: Hook; readonly after: Hook }
   | { readonly beforeAll: Hook; readonly beforeEach: Hook; readonly afterAll: Hook };
 
+/** The server and client that `etcdForTests()` manages. */
 export interface EtcdForTests {
-  /** From the first test on. */
+  /** The server. It is available once the first test starts. */
   readonly server: TestEtcd;
-  /** The same for all tests, closed after the last one. */
+  /** A client that all tests share. It is closed after the last test. */
   readonly client: Etcd;
 }
 
 /**
+ * Starts one server for all tests of a file, and resets it before each test.
+ *
  * @example
  * import * as runner from "node:test"; // or from "vitest"; jest has them all in globalThis
  * const etcd = etcdForTests(runner);

@@ -27,9 +27,11 @@ export interface TestMemberOptions {
   readonly log: ((line: string) => void) | null;
 }
 
+/** One member of a test cluster. */
 export class TestMember {
+  /** `default` for a single member; otherwise `m1`, `m2` and so on. */
   readonly name: string;
-  /** Where clients find it, also after a restart. */
+  /** The client URL, which stays the same across restarts. */
   readonly url: string;
   readonly #options: TestMemberOptions;
   readonly #time: PausableTime;
@@ -37,6 +39,7 @@ export class TestMember {
     readonly fileSystem: MemoryFileSystem;
     readonly engine: ReturnType<typeof memoryEngine>;
   };
+  #isPaused = false;
   #server: RunningServer | null = null;
 
   /** @internal */
@@ -49,11 +52,12 @@ export class TestMember {
     this.#storage = { fileSystem, engine: memoryEngine({ fileSystem, timers: this.#time }) };
   }
 
+  /** False while the member is stopped. */
   get isRunning(): boolean {
     return this.#server !== null;
   }
 
-  /** Resolves when it serves clients; with all that it had before it was stopped. */
+  /** Starts the member with the data that it had, and resolves when it serves clients. */
   async start(): Promise<void> {
     if (this.#server !== null) return;
     const { relay, links, name } = this.#options;
@@ -70,7 +74,7 @@ export class TestMember {
     relay.target = server.clientPorts[0]!;
   }
 
-  /** Ends it in good order; clients are refused until it starts again. */
+  /** Stops the member gracefully. Its connections fail until it is started again. */
   async stop(): Promise<void> {
     const server = this.#server;
     this.#server = null;
@@ -78,14 +82,32 @@ export class TestMember {
     await server?.stop();
   }
 
-  /** Stops its clock and its network, as SIGSTOP or a long garbage collection does. */
+  /** @internal Deletes all v2 keys, including hidden ones, which the HTTP API does not list. */
+  async clearV2Keys(): Promise<void> {
+    const member = this.#server?.member;
+    // A paused member cannot commit, and a running one does the same work.
+    if (member === undefined || this.#isPaused) return;
+    for (const name of member.store.keyspace.namesIn("/1")) {
+      const request = { method: "DELETE", path: `/1/${name}`, isRecursive: true } as const;
+      await new Promise<void>((resolve, reject) => {
+        member.proposeKeyspace(request, (...[error]) =>
+          error === null ? resolve() : reject(error),
+        );
+      });
+    }
+  }
+
+  /** Freezes the member's timers and client connections, like SIGSTOP or a long GC pause. */
   pause(): void {
+    this.#isPaused = true;
     this.#time.pause();
     this.#options.relay.paused = true;
   }
 
+  /** Resumes a paused member. */
   resume(): void {
     this.#options.relay.paused = false;
+    this.#isPaused = false;
     this.#time.resume();
   }
 

@@ -1,0 +1,214 @@
+/** Misuse, bad data and failures in the client library. Each `@ts-expect-error` tests a compile error. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { test } from "node:test";
+import { freePorts } from "@kvorum/base/system";
+import {
+  type ClientError,
+  Election,
+  Etcd,
+  LiveMap,
+  LiveValue,
+  Mutex,
+  Queue,
+  ServiceRegistry,
+} from "@kvorum/library";
+import { startEtcd } from "./index.ts";
+
+function scenario(
+  title: string,
+  run: (etcd: Etcd, server: Awaited<ReturnType<typeof startEtcd>>) => Promise<void>,
+): void {
+  test(title, async () => {
+    await using server = await startEtcd();
+    await run(server.client({ timeoutMs: 60_000 }), server);
+  });
+}
+const typeError = (message: RegExp) => ({ name: "TypeError", message });
+const json = (value: unknown): unknown => JSON.parse(JSON.stringify(value));
+
+scenario("misspelled transactions neither compile nor run", async (etcd) => {
+  const writes = [{ put: "k", value: "v" }];
+  const ifs = [{ key: "k", exists: true }];
+  // biome-ignore lint/suspicious/noThenProperty: the mistake under test
+  const withThen = { if: ifs, then: writes };
+  // @ts-expect-error
+  await assert.rejects(etcd.transaction(withThen), typeError(/"do"/));
+  // @ts-expect-error
+  await assert.rejects(etcd.transaction({ compare: ifs, do: writes }), typeError(/"if"/));
+  const withOp = { if: [{ key: "k", value: "v", op: ">" }] };
+  // @ts-expect-error
+  await assert.rejects(etcd.transaction(withOp), typeError(/"is"/));
+  assert.equal(await etcd.count({}), 0);
+});
+
+scenario("options that change a call are rejected, and others warn once", async (etcd, server) => {
+  const bad = (options: unknown) => options as never;
+  for (const [call, message] of [
+    [() => etcd.put("k", "v", bad({ ttl: 1 })), /"ttlSeconds"/],
+    [() => etcd.put("k", "v", bad(60)), /must be an object/],
+    [() => etcd.watch("p/", bad({ prefix: true })), /\{ prefix: "p\/" \}/],
+    [() => new Etcd(bad({ hosts: server.url })), /"endpoints"/],
+    [() => etcd.delete("p/", bad({ recursive: true })), /deleteAll/],
+    [() => etcd.list({}, bad({ sort: { by: "key", order: "desc" } })), /"descending"/],
+    [() => etcd.watch("k", bad({ only: "PUT" })), /"put"/],
+    [() => etcd.json().put("k", { users: new Map() }), /Map/],
+    [() => etcd.auth.grantPermission("r", bad("readwrite"), "k"), /"read and write"/],
+    [() => etcd.auth.addUser("u", bad(undefined)), /password/],
+    [() => new Mutex(etcd, "m").acquire(bad({ ttl: 1 })), /"ttlSeconds"/],
+    [() => etcd.raw.kv.range(bad({ range_end: "z" })), /rangeEnd/],
+    [() => server.partition(bad("default")), /array/],
+  ] as const) {
+    await assert.rejects(async () => await call(), typeError(message));
+  }
+  const warnings: string[] = [];
+  const onWarning = ({ message }: Error) => void warnings.push(message);
+  process.on("warning", onWarning);
+  for (const _ of [1, 2]) await etcd.get("k", bad({ label: "x" }));
+  process.off("warning", onWarning);
+  assert.deepEqual(warnings, ['get(): unknown option "label"']);
+});
+
+scenario("conditions apply all tests, and a lock's works in any namespace", async (etcd) => {
+  await etcd.put("k", "v");
+  const wrong = await etcd.transaction({ if: [{ key: "k", exists: true, value: "WRONG" }] });
+  assert.equal(wrong.succeeded, false);
+  const lock = await new Mutex(etcd.namespace("b/"), "m").acquire();
+  const isFenced = async () =>
+    (await etcd.namespace("a/").transaction({ if: [lock.condition] })).succeeded;
+  assert.equal(await isFenced(), true);
+  await lock.release();
+  assert.equal(await isFenced(), false);
+  await etcd.json<number>().update("n", async (n) => (n ?? 0) + 1);
+  assert.equal(await etcd.get("n"), "1");
+});
+
+scenario("live copies keep the last good value and miss no write", async (etcd) => {
+  const keys: unknown[] = [];
+  const options = { onUnreadable: ({ key }: { key?: string }) => void keys.push(key) };
+  const key = "services/api/1";
+  await etcd.put(key, '{"address":"a:1"}');
+  const value = await LiveValue.open(etcd.json(), key, options);
+  const map = await LiveMap.open(etcd.json(), {}, options);
+  const followed = await new ServiceRegistry(etcd).follow("api", options);
+  await etcd.put(key, "{oops");
+  while (keys.length < 3) await etcd.get(key);
+  assert.deepEqual(new Set(keys), new Set([key, "api/1"]));
+  for (const kept of [value.current, map.get(key)?.value, followed.get("api/1")?.value]) {
+    assert.deepEqual(kept, { address: "a:1" });
+  }
+  await etcd.put(key, "2");
+  while (value.error !== null) await etcd.get(key);
+  assert.equal((await value.changes().next()).value, 2);
+});
+
+scenario("a failing job backs off, then becomes a dead letter", async (etcd, server) => {
+  const queue = new Queue(etcd, "q", { maxAttempts: 2, retryDelaySeconds: 100 });
+  // An item as release 0.1.0 wrote it.
+  const id = "00000-0000000000000001-released";
+  await etcd.put(`q/items/${id}`, "bad");
+  await queue.push("good");
+  const items = queue.take({ ttlSeconds: 3_600 });
+  const next = async () => (await items.next()).value!;
+  const first = await next();
+  assert.deepEqual([await first.nack({ error: "no" }), await first.ack()], ["retry", false]);
+  const good = await next();
+  assert.deepEqual([good.value, await good.ack()], ["good", true]);
+  await server.advance(110_000);
+  assert.equal(await (await next()).nack(), "dead");
+  assert.deepEqual(json(await queue.deadLetters()), [
+    { id, value: "bad", attempts: 2, lastError: "no" },
+  ]);
+  assert.equal(await queue.retryDeadLetter(id), true);
+  for (let attempt = 1; attempt <= 2; attempt++) await (await next()).giveBack();
+  await queue.push("last");
+  await (await next()).ack();
+  assert.deepEqual([await queue.deleteDeadLetter(id), await etcd.count({})], [true, 0]);
+  await items.return();
+});
+
+scenario("an abandoned job stops blocking the queue", async (etcd) => {
+  const queue = new Queue(etcd, "q", { retryDelaySeconds: 60 });
+  for (const job of ["bad", "good"]) await queue.push(job);
+  const seen: string[] = [];
+  while (seen.length < 4) {
+    for await (const { value } of queue.take()) if (seen.push(value) > 0) break;
+  }
+  assert.deepEqual(seen, ["bad", "bad", "bad", "good"]);
+});
+
+scenario("observe() reports that there is no leader", async (etcd) => {
+  const election = new Election(etcd, "e");
+  const leaders = election.observe({ includeNoLeader: true });
+  assert.equal((await leaders.next()).value, null);
+  const leadership = await election.campaign("me");
+  assert.equal((await leaders.next()).value?.value, "me");
+  await leadership.release();
+  assert.equal((await leaders.next()).value, null);
+});
+
+test("a timeout shows the address and the system error", async () => {
+  const address = `127.0.0.1:${(await freePorts(1))[0]}`;
+  const down = new AbortController();
+  using etcd = new Etcd({
+    endpoints: address,
+    onConnectionChange: ({ state }) => down.abort(state),
+  });
+  etcd.get("k").catch(() => undefined);
+  await once(down.signal, "abort");
+  assert.equal(down.signal.reason, "disconnected");
+  await assert.rejects(etcd.get("k", { timeoutMs: 10 }), (error: ClientError) => {
+    assert.deepEqual(
+      [error.message, error.code],
+      ["context deadline exceeded", "ContextDeadlineExceeded"],
+    );
+    for (const text of [String(error), error.stack!, String(error.cause)]) {
+      assert.ok(text.includes(`ECONNREFUSED ${address}`), text);
+    }
+    return true;
+  });
+});
+
+scenario("TTLs, lease inspection, raw RPCs and serializable results", async (etcd, server) => {
+  await etcd.put("k", "v", { ttlSeconds: 30 });
+  const leases = await etcd.listLeases({ keys: true });
+  assert.deepEqual([leases[0]?.ttlSeconds, leases[0]?.keys], [30, ["k"]]);
+  await etcd.raw.kv.put({ key: "k", value: "w", ignoreLease: true });
+  const entry = { ...(await etcd.entry("k"))! };
+  assert.deepEqual([entry.key, entry.value, entry.lease], ["k", "w", leases[0]!.id]);
+  const results = [
+    leases,
+    await etcd.leases(),
+    await etcd.cluster.members(),
+    await etcd.maintenance.status(),
+  ];
+  assert.match(JSON.stringify(results), new RegExp(`"${entry.lease!.toString(16)}"`));
+  await server.advance(40_000);
+  assert.deepEqual([await etcd.get("k"), await etcd.timeToLive(entry.lease!)], [null, null]);
+  await assert.rejects(
+    server.client({ maxRequestBytes: 10 }).put("k", "x".repeat(20)),
+    /larger than max/,
+  );
+});
+
+scenario("permissions, endpoint lists and credentials in URLs", async ({ auth }, { url }) => {
+  await auth.addRole("r");
+  await auth.grantPermission("r", "write", { prefix: "p/" });
+  assert.deepEqual(await auth.permissionsOf("r"), [{ access: "write", key: { prefix: "p/" } }]);
+  await auth.revokePermission("r", { prefix: "p/" });
+  assert.deepEqual(await auth.permissionsOf("r"), []);
+  await auth.addUser("root", "p@ss");
+  await auth.grantRole("root", "root");
+  await auth.enable();
+  using root = new Etcd(`${url.replace("//", "//root:p%40ss@")}, ${url}`);
+  assert.deepEqual([await root.auth.users(), root.client.endpoints.length], [["root"], 2]);
+});
+
+scenario("reset() clears v2 keys, including hidden ones", async (_, server) => {
+  const urls = ["a/b", "_hidden"].map((key) => `${server.url}/v2/keys/${key}`);
+  for (const url of urls)
+    assert.equal((await fetch(`${url}?value=1`, { method: "PUT" })).status, 201);
+  await server.reset();
+  for (const url of urls) assert.equal((await fetch(url)).status, 404);
+});
