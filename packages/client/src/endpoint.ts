@@ -38,6 +38,12 @@ export function addressText({ address }: Endpoint): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
+/** The endpoint as a URL for an HTTP client. */
+export function endpointUrl(endpoint: Endpoint, isSecure: boolean): string {
+  const scheme = endpoint.address.kind === "unix" ? "unix" : "http";
+  return `${scheme}${isSecure ? "s" : ""}://${addressText(endpoint)}`;
+}
+
 /** @throws EndpointError */
 export function parseEndpoint(text: string): Endpoint {
   const trimmed = text.trim();

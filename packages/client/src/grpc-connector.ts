@@ -57,7 +57,7 @@ export function grpcConnector(options: ConnectorOptions): Connect {
       ? {}
       : { keepaliveIntervalMs: Math.max(MIN_KEEPALIVE_TIME_MS, keepaliveTimeMs) }),
     ...(keepaliveTimeoutMs === undefined ? {} : { keepaliveTimeoutMs }),
-    ...(tls === null ? {} : { tls: nodeTlsOptions(tls) }),
+    ...(tls === null ? {} : { tls }),
   };
   return async (endpoint) => {
     const { address } = endpoint;
@@ -68,18 +68,6 @@ export function grpcConnector(options: ConnectorOptions): Connect {
     } catch (error) {
       throw connectFailure(error, { endpoint, isTls: tls !== null });
     }
-  };
-}
-
-function nodeTlsOptions(tls: TlsOptions) {
-  return {
-    rejectUnauthorized: tls.isServerVerified !== false,
-    ...(tls.ca === undefined ? {} : { ca: Buffer.from(tls.ca) }),
-    ...(tls.cert === undefined ? {} : { cert: Buffer.from(tls.cert) }),
-    ...(tls.key === undefined ? {} : { key: Buffer.from(tls.key) }),
-    ...(tls.serverName === undefined || tls.serverName === ""
-      ? {}
-      : { servername: tls.serverName }),
   };
 }
 

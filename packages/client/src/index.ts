@@ -17,7 +17,14 @@ export {
 } from "./client.ts";
 export { ConnectionError } from "./connection-error.ts";
 export { campaign, type Leadership, type ObservedLeader, observeLeaders } from "./election.ts";
-export { addressText, type Endpoint, EndpointError, parseEndpoint, usesTls } from "./endpoint.ts";
+export {
+  addressText,
+  type Endpoint,
+  EndpointError,
+  endpointUrl,
+  parseEndpoint,
+  usesTls,
+} from "./endpoint.ts";
 export type { ConnectionChange } from "./endpoint-pool.ts";
 export {
   ClientError,

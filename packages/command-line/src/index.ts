@@ -31,4 +31,3 @@ export { writeProductNote } from "./product-note.ts";
 export { Progress } from "./progress.ts";
 export { type Cell, tableText } from "./table.ts";
 export type { ChildResult, Terminal } from "./terminal.ts";
-export { checkTlsPair } from "./tls-pair.ts";

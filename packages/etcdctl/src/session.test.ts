@@ -21,6 +21,6 @@ test("files that are no certificate and key are told before anybody connects", a
   const { exit, stderr } = await runWords(["get", "a", `--cert=${file}`, `--key=${file}`]);
   assert.deepEqual(
     [exit, stderr],
-    [128, "Error: tls: failed to find any PEM data in certificate input\n"],
+    [128, `Error: tls: failed to find any PEM data in certificate input in ${file}\n`],
   );
 });

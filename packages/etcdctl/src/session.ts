@@ -4,8 +4,6 @@
  * first call connects.
  */
 
-import { readFileSync, statSync } from "node:fs";
-import { defaultAuthorities } from "@kvorum/base/system";
 import {
   addressText,
   Client,
@@ -20,7 +18,6 @@ import {
   type ReadTls,
   renewingConnector,
   statusText,
-  type TlsOptions,
   usesTls,
 } from "@kvorum/client";
 import {
@@ -29,7 +26,6 @@ import {
   type CommandCall,
   CommandError,
   callFailed,
-  checkTlsPair,
   ExitCode,
   type FlagSet,
   OUTPUT_FORMATS,
@@ -38,6 +34,7 @@ import {
   render,
   type Terminal,
 } from "@kvorum/command-line";
+import { defaultCas, keepingLastValid, TlsInputError, watchTlsFiles } from "@kvorum/net";
 import { discoverEndpoints } from "./discovery.ts";
 import { applyEnvironment, variableName } from "./environment.ts";
 import { logLine } from "./log-line.ts";
@@ -223,7 +220,7 @@ export async function openClient(options: {
     const isTls = usesTls(options.endpoints.map(parseEndpoint), options.tls !== null);
     const client = new Client({
       endpoints: options.endpoints,
-      connect: renewingConnector(isTls ? withAuthorities(options.tls, terminal.env) : null, {
+      connect: renewingConnector(isTls ? withSystemCas(options.tls, terminal.env) : null, {
         dialTimeoutMs: flags.durationMs("dial-timeout"),
         keepaliveTimeMs: flags.durationMs("keepalive-time"),
         keepaliveTimeoutMs: flags.durationMs("keepalive-timeout"),
@@ -244,12 +241,12 @@ export async function openClient(options: {
   }
 }
 
-/** Without a bundle of authorities, those of the system count. */
-function withAuthorities(read: ReadTls | null, env: Terminal["env"]): ReadTls {
+/** Falls back to the system's CAs if no CA file is configured. */
+export function withSystemCas(read: ReadTls | null, env: Terminal["env"]): ReadTls {
   let systemCa: Uint8Array | null = null;
   return () => {
     const tls = read?.() ?? {};
-    return tls.ca === undefined ? { ...tls, ca: (systemCa ??= defaultAuthorities(env)) } : tls;
+    return tls.ca === undefined ? { ...tls, ca: (systemCa ??= defaultCas(env)) } : tls;
   };
 }
 
@@ -314,43 +311,15 @@ export function readTlsSettings(options: {
   const [cert, key, ca] = options.files;
   const hasAny = cert !== "" || key !== "" || ca !== "" || options.serverName !== "";
   if (!hasAny && options.isPlain && options.isVerified) return null;
-  if ((cert === "") !== (key === "")) {
-    throw badArguments(`KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`);
-  }
-  const read: ReadTls = () => ({
-    ...(cert === "" ? {} : readPair(cert, key)),
-    ...(ca === "" ? {} : { ca: readPem(ca) }),
-    isServerVerified: options.isVerified,
-    serverName: options.serverName,
-  });
-  let current = read();
-  // What comes through a pipe comes once.
-  if (!options.files.every((path) => path === "" || statSync(path).isFile())) return () => current;
-  return () => {
-    try {
-      current = read();
-    } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
-    }
-    return current;
-  };
-}
-
-function readPair(certPath: string, keyPath: string): Pick<TlsOptions, "cert" | "key"> {
-  const [cert, key] = [readPem(certPath), readPem(keyPath)];
   try {
-    checkTlsPair(cert, key);
+    const read = keepingLastValid(watchTlsFiles({ certFile: cert, keyFile: key, caFile: ca }));
+    return () => ({
+      ...read(),
+      isServerVerified: options.isVerified,
+      serverName: options.serverName,
+    });
   } catch (error) {
-    throw badArguments((error as Error).message);
-  }
-  return { cert, key };
-}
-
-function readPem(path: string): Uint8Array {
-  try {
-    return readFileSync(path);
-  } catch (error) {
-    throw badArguments(`open ${path}: ${errnoText(error)}`);
+    throw error instanceof TlsInputError ? badArguments(error.message) : error;
   }
 }
 

@@ -1,6 +1,5 @@
 /** From what a program says about its cluster to a client of it. */
 
-import { utf8ToBytes } from "@kvorum/base";
 import {
   Client,
   type Connect,
@@ -9,6 +8,7 @@ import {
   renewingConnector,
   type TlsOptions,
 } from "@kvorum/client";
+import { normalizeTlsCredentials } from "@kvorum/net";
 import { InstrumentedClient } from "./instrumented-client.ts";
 import { DEFAULT_CALL_TIMEOUT_MS, DEFAULT_KEEPALIVE_TIMEOUT_MS } from "./limits.ts";
 import type { EtcdOptions, EtcdTls } from "./options.ts";
@@ -66,15 +66,8 @@ function connector(options: EtcdOptions, endpoints: readonly string[]): Connect 
 }
 
 function pemOptions(tls: EtcdTls): TlsOptions {
-  const bytes = (pem: string | Uint8Array): Uint8Array =>
-    typeof pem === "string" ? utf8ToBytes(pem) : pem;
-  if ((tls.cert === undefined) !== (tls.key === undefined)) {
-    throw new TypeError("tls.cert and tls.key go together");
-  }
   return {
-    ...(tls.ca === undefined ? {} : { ca: bytes(tls.ca) }),
-    ...(tls.cert === undefined ? {} : { cert: bytes(tls.cert) }),
-    ...(tls.key === undefined ? {} : { key: bytes(tls.key) }),
+    ...normalizeTlsCredentials(tls),
     ...(tls.serverName === undefined ? {} : { serverName: tls.serverName }),
     ...(tls.rejectUnauthorized === undefined ? {} : { isServerVerified: tls.rejectUnauthorized }),
   };

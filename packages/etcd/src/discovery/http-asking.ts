@@ -1,40 +1,31 @@
 /**
- * Requests to a discovery service: a time limit for each, and patience with a service that cannot be
- * reached or fails (status 5xx), since people start founders and services in any order. Through an HTTP
- * proxy on wish.
+ * HTTP client for the discovery service, with a per-request timeout and an optional proxy. Retries
+ * connection errors and 5xx responses with exponential backoff, because members may start before
+ * the service.
  */
 
-import { request as httpRequest, type IncomingMessage } from "node:http";
-import { request as httpsRequest } from "node:https";
-import type { Socket } from "node:net";
 import { unescape as unescapeQuery } from "node:querystring";
 import { setTimeout as sleep } from "node:timers/promises";
-import { connect as connectSecure } from "node:tls";
-import { defaultAuthorities } from "@kvorum/base/system";
+import { defaultCas, HttpClient, type TlsSettings } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 
 const TIMEOUT_MS = 5000;
-/** Silence in a wait after which the system asks whether the service is there. */
-const KEEP_ALIVE_MS = 30_000;
-/** The pause doubles from two seconds up to this power of two. */
-const LONGEST_PAUSE_POWER = 8;
+/** The backoff doubles from two seconds up to this power of two. */
+const MAX_BACKOFF_EXPONENT = 8;
 
-export interface HttpReply {
+export interface HttpAnswer {
   readonly status: number;
   readonly text: string;
-  /** X-Etcd-Index; 0 where there is none. */
+  /** X-Etcd-Index; 0 if absent. */
   readonly index: number;
-}
-
-export interface HttpAnswer extends HttpReply {
-  /** An attempt before had no answer, and may have been carried out. */
+  /** An earlier attempt failed, and may still have been applied. */
   readonly isRepeated: boolean;
 }
 
-/** An URL apart from the name and password in it, which must not come to a log. */
+/** Splits the user name and password off a URL, so that it can be logged. */
 export function withoutCredentials(text: string): {
   readonly url: string;
-  /** For an `Authorization` header; null where the URL has none. */
+  /** The value of an `Authorization` header; null if the URL has no credentials. */
   readonly authorization: string | null;
 } {
   if (!URL.canParse(text)) return { url: text, authorization: null };
@@ -49,44 +40,54 @@ export function withoutCredentials(text: string): {
 }
 
 export class HttpAsking {
-  readonly #proxy: string;
-  readonly #proxyHeaders: { readonly [name: string]: string };
+  readonly #client: HttpClient;
   readonly #headers: { readonly [name: string]: string };
   readonly #log: Logger;
   readonly #pause: (durationMs: number) => Promise<unknown>;
 
-  /**
-   * @param options - proxy: URL of an HTTP proxy, empty: none; authorization: the service's header,
-   * null: none; pause: the machine's unless given.
-   */
   constructor(options: {
+    /** The URL of an HTTP proxy; empty for none. */
     readonly proxy: string;
+    /** The `Authorization` header for the service. */
     readonly authorization?: string | null;
     readonly log: Logger;
+    /** Waits between attempts. Tests replace it. */
     readonly pause?: (durationMs: number) => Promise<unknown>;
   }) {
     const { authorization = null } = options;
     this.#headers = authorization === null ? {} : { Authorization: authorization };
     const proxy = withoutCredentials(options.proxy);
-    this.#proxy = proxy.url;
-    this.#proxyHeaders =
-      proxy.authorization === null ? {} : { "Proxy-Authorization": proxy.authorization };
+    const headers = { "Proxy-Authorization": proxy.authorization ?? undefined };
+    let tls: TlsSettings | null = null;
+    this.#client = new HttpClient({
+      tls: () => (tls ??= { ca: defaultCas(process.env) }),
+      proxy: proxy.url === "" ? null : { url: proxy.url, headers },
+    });
     this.#log = options.log;
     this.#pause = options.pause ?? sleep;
   }
 
-  /** Tries until there is an answer, whatever it says but that the service fails. */
+  /** Retries until the service responds with a status below 500. */
   async send(
     method: "GET" | "PUT",
     url: string,
     form: { readonly [name: string]: string } | null = null,
   ): Promise<HttpAnswer> {
+    const type = form === null ? undefined : "application/x-www-form-urlencoded";
+    const request = {
+      method,
+      headers: { ...this.#headers, "Content-Type": type },
+      body: form === null ? null : String(new URLSearchParams(form)),
+      idleTimeoutMs: TIMEOUT_MS,
+    };
     for (let attempt = 1; ; attempt++) {
       try {
-        const reply = await this.#sendOnce(method, url, { form, timeoutMs: TIMEOUT_MS });
-        return { ...reply, isRepeated: attempt > 1 };
+        const { status, headers, body } = await this.#client.send(url, request);
+        if (status >= 500) throw new Error(`the service responded with status ${status}`);
+        const index = Number(headers["x-etcd-index"] ?? 0);
+        return { status, text: body.toString(), index, isRepeated: attempt > 1 };
       } catch (error) {
-        const seconds = 2 ** Math.min(attempt, LONGEST_PAUSE_POWER);
+        const seconds = 2 ** Math.min(attempt, MAX_BACKOFF_EXPONENT);
         this.#log.warn("failed to connect to discovery service; retrying", {
           url,
           error: error instanceof Error ? error.message : String(error),
@@ -97,90 +98,9 @@ export class HttpAsking {
     }
   }
 
-  /** Returns when something has happened there, or may have; after a pause where waiting fails. */
+  /** Long-polls the URL. If that fails, returns after a delay; the caller then checks again. */
   async wait(url: string): Promise<void> {
-    try {
-      await this.#sendOnce("GET", url, { form: null, timeoutMs: 0 });
-    } catch {
-      await this.#pause(1000);
-    }
+    const response = await this.#client.send(url, { headers: this.#headers }).catch(() => null);
+    if (response === null || response.status >= 500) await this.#pause(1000);
   }
-
-  async #sendOnce(
-    method: string,
-    url: string,
-    options: { form: { readonly [name: string]: string } | null; timeoutMs: number },
-  ): Promise<HttpReply> {
-    const body = options.form === null ? "" : String(new URLSearchParams(options.form));
-    const target = new URL(url);
-    const isSecure = target.protocol === "https:";
-    const headers = {
-      Host: target.host,
-      ...this.#headers,
-      ...(body === ""
-        ? {}
-        : {
-            "Content-Type": "application/x-www-form-urlencoded",
-            "Content-Length": String(Buffer.byteLength(body)),
-          }),
-    };
-    const ca = isSecure ? defaultAuthorities(process.env) : "";
-    const tunnel = isSecure && this.#proxy !== "" ? await this.#openTunnel(target) : null;
-    return await new Promise((resolve, reject) => {
-      const sent =
-        !isSecure && this.#proxy !== ""
-          ? httpRequest(this.#proxy, {
-              method,
-              path: url,
-              agent: false,
-              headers: { ...headers, ...this.#proxyHeaders },
-            })
-          : (isSecure ? httpsRequest : httpRequest)(target, {
-              method,
-              headers,
-              agent: false,
-              ...(isSecure ? { ca } : {}),
-              ...(tunnel === null
-                ? {}
-                : {
-                    createConnection: () =>
-                      connectSecure({ ca, socket: tunnel, servername: target.hostname }),
-                  }),
-            });
-      if (options.timeoutMs > 0) {
-        sent.setTimeout(options.timeoutMs, () => sent.destroy(new Error("no answer in time")));
-      } else sent.setSocketKeepAlive(true, KEEP_ALIVE_MS);
-      sent.on("error", reject);
-      sent.on("response", (response) => {
-        const status = response.statusCode ?? 0;
-        const index = Number(response.headers["x-etcd-index"] ?? 0);
-        readAll(response).then((text) => {
-          if (status < 500) resolve({ status, text, index });
-          else reject(new Error(`the service answers with status ${status}`));
-        }, reject);
-      });
-      sent.end(body);
-    });
-  }
-
-  #openTunnel(target: URL): Promise<Socket> {
-    const path = `${target.hostname}:${target.port === "" ? "443" : target.port}`;
-    return new Promise((resolve, reject) => {
-      const headers = this.#proxyHeaders;
-      const sent = httpRequest(this.#proxy, { method: "CONNECT", path, headers, agent: false });
-      sent.setTimeout(TIMEOUT_MS, () => sent.destroy(new Error("the proxy gives no answer")));
-      sent.on("error", reject);
-      sent.on("connect", (response, socket) => {
-        if (response.statusCode === 200) resolve(socket);
-        else reject(new Error(`the proxy refused the connection: ${response.statusCode}`));
-      });
-      sent.end();
-    });
-  }
-}
-
-async function readAll(response: IncomingMessage): Promise<string> {
-  const parts: Buffer[] = [];
-  for await (const part of response as AsyncIterable<Buffer>) parts.push(part);
-  return Buffer.concat(parts).toString("utf8");
 }

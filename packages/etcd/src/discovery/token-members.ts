@@ -8,9 +8,7 @@
  * later is refused: the token was used.
  */
 
-import { readFileSync } from "node:fs";
 import { setTimeout as pause } from "node:timers/promises";
-import { defaultAuthorities } from "@kvorum/base/system";
 import {
   Client,
   ClientError,
@@ -21,6 +19,7 @@ import {
   type TlsOptions,
   WatchConnection,
 } from "@kvorum/client";
+import { defaultCas, watchTlsFiles } from "@kvorum/net";
 import { GrpcStatus } from "@kvorum/proto";
 import type { DiscoveredCluster, ServerConfig } from "@kvorum/server";
 import { newBootstrap } from "@kvorum/server";
@@ -221,7 +220,7 @@ function openClient(settings: Config["discovery"]): Client {
   });
 }
 
-/** @throws a system error for files that cannot be read. */
+/** @throws TlsInputError if a file is unusable */
 function tlsOf(settings: Config["discovery"]): TlsOptions | null {
   const { certFile, keyFile, caFile, insecureSkipTlsVerify, insecureTransport } = settings;
   const isTls =
@@ -235,8 +234,8 @@ function tlsOf(settings: Config["discovery"]): TlsOptions | null {
     );
   }
   return {
-    ...(certFile === "" ? {} : { cert: readFileSync(certFile), key: readFileSync(keyFile) }),
-    ca: caFile === "" ? defaultAuthorities(process.env) : readFileSync(caFile),
+    ...(caFile === "" ? { ca: defaultCas(process.env) } : {}),
+    ...watchTlsFiles({ certFile, keyFile, caFile })(),
     isServerVerified: !insecureSkipTlsVerify,
   };
 }

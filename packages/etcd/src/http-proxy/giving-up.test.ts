@@ -8,7 +8,7 @@ import { type TestContext, test } from "node:test";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
 import { HttpForwarding } from "./http-forwarding.ts";
 import type { MemberEndpoints } from "./member-endpoints.ts";
-import { MemberTls } from "./member-tls.ts";
+import type { MemberTls } from "./member-tls.ts";
 import { ProxyMetrics } from "./proxy-metrics.ts";
 
 async function listening(t: TestContext, server: Server): Promise<number> {
@@ -32,8 +32,8 @@ async function silentMember(t: TestContext): Promise<{ port: number; taken: Prom
   return { port: await listening(t, server), taken };
 }
 
-const noAuthorities = new MemberTls({ ca: Buffer.alloc(0) });
-const tls = () => noAuthorities;
+const noTls: MemberTls = { settings: {}, user: "", anonymous: {} };
+const tls = () => noTls;
 
 test("HttpForwarding keeps a member whose answer a client does not wait for", async (t) => {
   const member = await silentMember(t);
@@ -61,7 +61,7 @@ test("HttpForwarding keeps a member whose answer a client does not wait for", as
 test("GrpcTunnel keeps a member that a client does not wait for", async (t) => {
   const member = await silentMember(t);
   const { endpoints, failed } = endpointsOf(`https://127.0.0.1:${member.port}`);
-  const tunnel = new GrpcTunnel({ endpoints, tls, dialTimeoutMs: 0 });
+  const tunnel = new GrpcTunnel({ endpoints, tls: () => ({}), dialTimeoutMs: 0 });
   let done = (): void => {};
   const isDone = new Promise<void>((resolve) => {
     done = resolve;
@@ -88,7 +88,7 @@ test("GrpcTunnel keeps a member that refuses it for want of a certificate", asyn
     socket.once("data", () => socket.end(fatalHandshakeFailure));
   });
   const { endpoints, failed } = endpointsOf(`https://127.0.0.1:${await listening(t, member)}`);
-  const tunnel = new GrpcTunnel({ endpoints, tls, dialTimeoutMs: 0 });
+  const tunnel = new GrpcTunnel({ endpoints, tls: () => ({}), dialTimeoutMs: 0 });
   const door = createServer((socket) => tunnel.accept(socket, null));
   const client = connect(await listening(t, door), "127.0.0.1");
   client.resume();

@@ -3,10 +3,9 @@
  * the member goes, the client connects again and gets another.
  */
 
-import { connect as connectPlain, isIP, type Socket } from "node:net";
-import { connect as connectSecure } from "node:tls";
+import { connect as connectPlain, type Socket } from "node:net";
+import { connectTls, type TlsSettings } from "@kvorum/net";
 import type { MemberEndpoints } from "./member-endpoints.ts";
-import type { MemberTls } from "./member-tls.ts";
 
 /** Silence on a connection to a member after which the system asks whether it is there. */
 const KEEP_ALIVE_MS = 30_000;
@@ -14,7 +13,7 @@ const KEEP_ALIVE_MS = 30_000;
 export interface GrpcTunnelOptions {
   readonly endpoints: MemberEndpoints;
   /** For one new connection. */
-  readonly tls: () => MemberTls;
+  readonly tls: () => TlsSettings;
   /** 0: none. */
   readonly dialTimeoutMs: number;
 }
@@ -49,26 +48,20 @@ export class GrpcTunnel {
     const { protocol, hostname, port } = new URL(url);
     const host = hostname.replace(/^\[(.*)\]$/, "$1");
     const target = { host, port: Number(port) };
-    const isSecure = protocol === "https:";
-    const member = isSecure
-      ? connectSecure({
-          ...target,
-          secureContext: tls().secureContext,
-          ALPNProtocols: ["h2"],
-          // Only names are announced; an address is checked against the certificate as the host.
-          servername: isIP(host) === 0 ? host : "",
-        })
-      : connectPlain(target);
     let isConnected = false;
     let isRefused = false;
-    if (dialTimeoutMs > 0) member.setTimeout(dialTimeoutMs, () => member.destroy());
-    member.once(isSecure ? "secureConnect" : "connect", () => {
+    const onConnected = (): void => {
       isConnected = true;
       member.setTimeout(0);
       member.setNoDelay(true);
       member.setKeepAlive(true, KEEP_ALIVE_MS);
       client.pipe(member).pipe(client);
-    });
+    };
+    const member =
+      protocol === "https:"
+        ? connectTls({ ...target, ALPNProtocols: ["h2"] }, tls(), onConnected)
+        : connectPlain(target, onConnected);
+    if (dialTimeoutMs > 0) member.setTimeout(dialTimeoutMs, () => member.destroy());
     member.on("error", ({ code }: NodeJS.ErrnoException) => {
       isRefused = code?.includes("_ALERT_") ?? false;
     });

@@ -7,10 +7,10 @@ import { systemClock } from "@kvorum/http2";
 import { Logger } from "@kvorum/telemetry";
 import { HttpForwarding } from "./http-forwarding.ts";
 import { MemberEndpoints } from "./member-endpoints.ts";
-import { MemberTls } from "./member-tls.ts";
+import type { MemberTls } from "./member-tls.ts";
 import { ProxyMetrics } from "./proxy-metrics.ts";
 
-const noAuthorities = new MemberTls({ ca: Buffer.alloc(0) });
+const noTls: MemberTls = { settings: {}, user: "", anonymous: {} };
 
 const log = Logger.create({ level: "fatal", format: "json", sinks: [], clock: systemClock });
 
@@ -56,7 +56,7 @@ test("HttpForwarding asks members alone, whatever server a target names", async 
   const forwarding = new HttpForwarding({
     endpoints,
     metrics: new ProxyMetrics(),
-    tls: () => noAuthorities,
+    tls: () => noTls,
     times: {
       mode: "on",
       refreshIntervalMs: 30_000,

@@ -1,20 +1,11 @@
 /**
- * One HTTP request of a client, sent to the members in turn until one answers. Any answer counts;
- * only a member that cannot be reached is passed over. A request whose answer was lost on the way may
- * so be carried out twice.
+ * Forwards an HTTP request to each member in order until one responds, with any status. A request
+ * whose response was lost may therefore be applied twice.
  */
 
-import {
-  Agent,
-  type AgentOptions,
-  request as httpRequest,
-  type IncomingHttpHeaders,
-  type IncomingMessage,
-  type ServerResponse,
-} from "node:http";
-import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
-import { isIP } from "node:net";
-import { urlToHttpOptions } from "node:url";
+import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
+import { finished } from "node:stream";
+import { HttpClient, readBody } from "@kvorum/net";
 import type { ServerConfig } from "@kvorum/server";
 import { MAX_BODY_BYTES, MAX_IDLE_CONNECTIONS } from "./limits.ts";
 import type { MemberEndpoints } from "./member-endpoints.ts";
@@ -35,37 +26,20 @@ export interface ForwardingOptions {
   readonly metrics: ProxyMetrics;
 }
 
-/** Connections of a pool, each under the TLS settings of its moment. */
-class MemberAgent extends HttpsAgent {
-  readonly #tls: () => MemberTls;
-
-  constructor(pool: AgentOptions, tls: () => MemberTls) {
-    // A resumed session would show the certificate of the first one.
-    super({ ...pool, maxCachedSessions: 0 });
-    this.#tls = tls;
-  }
-
-  override createConnection(
-    ...[options, callback]: Parameters<HttpsAgent["createConnection"]>
-  ): ReturnType<HttpsAgent["createConnection"]> {
-    const secured = { ...options, secureContext: this.#tls().secureContext };
-    return super.createConnection(secured, callback);
-  }
-}
-
 export class HttpForwarding {
   readonly #options: ForwardingOptions;
-  readonly #agents: { readonly http: Agent; readonly https: HttpsAgent };
+  readonly #client: HttpClient;
 
   constructor(options: ForwardingOptions) {
     this.#options = options;
-    const pool = { keepAlive: true, maxFreeSockets: MAX_IDLE_CONNECTIONS };
-    this.#agents = { http: new Agent(pool), https: new MemberAgent(pool, options.tls) };
+    this.#client = new HttpClient({
+      tls: () => options.tls().settings,
+      pool: { maxFreeSockets: MAX_IDLE_CONNECTIONS },
+    });
   }
 
   close(): void {
-    this.#agents.http.destroy();
-    this.#agents.https.destroy();
+    this.#client.close();
   }
 
   async handle(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -78,7 +52,7 @@ export class HttpForwarding {
       answer(response, 503, "httpproxy: zero endpoints currently available");
       return;
     }
-    const body = await readBody(request);
+    const body = await readBody(request, MAX_BODY_BYTES);
     if (body === null) {
       answer(response, 413, "httpproxy: the request is too large");
       return;
@@ -96,59 +70,46 @@ export class HttpForwarding {
     answer(response, 502, `httpproxy: unable to get response from ${count} endpoint(s)`);
   }
 
-  /** Resolves with false where the member could not be reached. */
-  #send(
+  /** Resolves with false if the member could not be reached. */
+  async #send(
     url: string,
     call: { request: IncomingMessage; response: ServerResponse; body: Buffer },
   ): Promise<boolean> {
     const { request, response, body } = call;
+    const { method = "" } = request;
     const { dialTimeoutMs, writeTimeoutMs, readTimeoutMs } = this.#options.times;
     const startMs = performance.now();
-    const member = urlToHttpOptions(new URL(url));
-    const host = member.hostname ?? "";
-    const isSecure = member.protocol === "https:";
-    return new Promise((resolve) => {
-      const sent = (isSecure ? httpsRequest : httpRequest)({
-        ...member,
-        path: pathOf(request.url ?? "/"),
-        // Else the client's Host header would say whose certificate is right.
-        servername: isIP(host) === 0 ? host : "",
-        method: request.method,
-        headers: headersFor(request, body),
-        agent: isSecure ? this.#agents.https : this.#agents.http,
-      });
-      let timer = after(dialTimeoutMs, () => sent.destroy(new Error("no connection in time")));
-      const isTaken = (): void => {
-        clearTimeout(timer);
-        timer = after(writeTimeoutMs, () => sent.destroy(new Error("the request is not taken")));
-      };
-      sent.on("socket", (socket) => {
-        if (!socket.connecting) isTaken();
-        else socket.once(isSecure ? "secureConnect" : "connect", isTaken);
-      });
-      sent.on("finish", () => clearTimeout(timer));
-      sent.on("error", () => {
-        clearTimeout(timer);
-        resolve(false);
-      });
-      sent.on("response", (incoming) => {
-        if (readTimeoutMs > 0) incoming.setTimeout(readTimeoutMs, () => incoming.destroy());
-        const status = incoming.statusCode ?? 502;
-        const seconds = (performance.now() - startMs) / 1000;
-        this.#options.metrics.handled(request.method ?? "", { status, seconds });
-        response.writeHead(status, endToEnd(incoming.headers));
-        // A watch's head comes long before its first event.
-        response.flushHeaders();
-        incoming.pipe(response);
-        incoming.on("error", () => response.destroy());
-        incoming.on("close", () => {
-          if (!incoming.complete) response.destroy();
-        });
-        resolve(true);
-      });
-      response.on("close", () => sent.destroy());
-      sent.end(body);
+    const disconnected = new AbortController();
+    response.on("close", () => {
+      if (!response.writableFinished) disconnected.abort();
     });
+    let incoming: IncomingMessage;
+    try {
+      incoming = await this.#client.open(url, {
+        method,
+        path: pathOf(request.url ?? "/"),
+        headers: headersFor(request),
+        body: body.length > 0 ? body : null,
+        signal: disconnected.signal,
+        connectTimeoutMs: dialTimeoutMs,
+        writeTimeoutMs,
+      });
+    } catch {
+      // The caller counts the failure and tries the next member.
+      return false;
+    }
+    if (readTimeoutMs > 0) incoming.setTimeout(readTimeoutMs, () => incoming.destroy());
+    const status = incoming.statusCode ?? 502;
+    const seconds = (performance.now() - startMs) / 1000;
+    this.#options.metrics.handled(method, { status, seconds });
+    response.writeHead(status, endToEnd(incoming.headers));
+    // The headers of a watch arrive long before its first event.
+    response.flushHeaders();
+    incoming.pipe(response);
+    finished(incoming, (error) => {
+      if (error) response.destroy();
+    });
+    return true;
   }
 }
 
@@ -161,35 +122,15 @@ function pathOf(target: string): string {
   return path.startsWith("/") || path === "*" ? path : `/${path}`;
 }
 
-function after(delayMs: number, callback: () => void): NodeJS.Timeout | undefined {
-  return delayMs > 0 ? setTimeout(callback, delayMs) : undefined;
-}
-
-function headersFor(request: IncomingMessage, body: Buffer): IncomingHttpHeaders {
+function headersFor(request: IncomingMessage): IncomingHttpHeaders {
   const before = request.headers["x-forwarded-for"];
   const address = request.socket.remoteAddress ?? "";
   const path = before === undefined ? address : `${before}, ${address}`;
-  return {
-    ...endToEnd(request.headers),
-    "x-forwarded-for": path,
-    ...(body.length > 0 ? { "content-length": String(body.length) } : {}),
-  };
+  return { ...endToEnd(request.headers), "x-forwarded-for": path };
 }
 
 function endToEnd(headers: IncomingHttpHeaders): IncomingHttpHeaders {
   return Object.fromEntries(Object.entries(headers).filter(([name]) => !hopHeaders.has(name)));
-}
-
-/** Null where it is too large. */
-async function readBody(request: IncomingMessage): Promise<Buffer | null> {
-  const parts: Buffer[] = [];
-  let sizeBytes = 0;
-  for await (const part of request as AsyncIterable<Buffer>) {
-    sizeBytes += part.length;
-    if (sizeBytes > MAX_BODY_BYTES) return null;
-    parts.push(part);
-  }
-  return Buffer.concat(parts);
 }
 
 export function answer(response: ServerResponse, status: number, message: string): void {

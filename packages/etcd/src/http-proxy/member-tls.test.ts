@@ -35,10 +35,9 @@ test("a proxy shows the certificate that its files have now, and an old one whil
     },
   );
   const url = `https://127.0.0.1:${await listen(member)}`;
-  const files = { certFile: used.cert, keyFile: used.key, trustedCaFile: authority.cert };
-  const config = { clientTls: files, peerTls: files } as ServerConfig;
+  const files = { certFile: used.cert, keyFile: used.key, caFile: authority.cert };
   const forwarding = new HttpForwarding({
-    tls: memberTls(config),
+    tls: memberTls(files),
     metrics: new ProxyMetrics(),
     endpoints: { available: () => [url], fail() {} } as unknown as MemberEndpoints,
     times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 } as ServerConfig["proxy"],
@@ -76,12 +75,12 @@ test("connections share what was read of the files until these change", {
   const issue = (name: string) =>
     authority.issue({ name, commonName: name, alternativeNames: "IP:127.0.0.1" });
   const [used, renewed] = [issue("first"), issue("second")];
-  const files = { certFile: used.cert, keyFile: used.key, trustedCaFile: authority.cert };
-  const tls = memberTls({ clientTls: files, peerTls: files } as ServerConfig);
-  const { secureContext, nameless } = tls();
-  assert.equal(tls().secureContext, secureContext);
-  assert.equal(tls().nameless.secureContext, nameless.secureContext);
+  const files = { certFile: used.cert, keyFile: used.key, caFile: authority.cert };
+  const tls = memberTls(files);
+  const { settings, anonymous } = tls();
+  assert.equal(tls().settings, settings);
+  assert.equal(tls().anonymous, anonymous);
   writeFileSync(used.key, readFileSync(renewed.key));
   writeFileSync(used.cert, readFileSync(renewed.cert));
-  assert.notEqual(tls().secureContext, secureContext);
+  assert.notEqual(tls().settings, settings);
 });

@@ -6,6 +6,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { resolve } from "node:path";
 import { resolveSrv } from "@kvorum/client";
+import type { TlsPaths, TlsSettings } from "@kvorum/net";
 import { openClientDoor, type ServerConfig } from "@kvorum/server";
 import { EXPOSITION_CONTENT_TYPE, type Logger } from "@kvorum/telemetry";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
@@ -27,7 +28,7 @@ export async function startProxy(config: ServerConfig, log: Logger): Promise<Run
   const times =
     config.proxy.mode === "off" ? { ...config.proxy, mode: "on" as const } : config.proxy;
   const peerUrls = readPeerUrls(dataDir) ?? (await firstPeerUrls(config, log));
-  const tls = memberTls(config);
+  const tls = memberTls(tlsPaths(config));
   const door = await openClientDoor(config, log, { maxConnections: MAX_CONNECTIONS });
   const endpoints = new MemberEndpoints({
     peerUrls,
@@ -83,7 +84,7 @@ export async function startProxy(config: ServerConfig, log: Logger): Promise<Run
  * What gRPC goes to members with: no certificate where that names a user, since members with
  * --client-cert-auth would take every client for that user. Their gateway takes none from it.
  */
-function tunnelTls(tls: () => MemberTls, log: Logger): () => MemberTls {
+function tunnelTls(tls: () => MemberTls, log: Logger): () => TlsSettings {
   const { user } = tls();
   if (user !== "") {
     log.warn(
@@ -91,7 +92,17 @@ function tunnelTls(tls: () => MemberTls, log: Logger): () => MemberTls {
       { "common-name": user },
     );
   }
-  return () => tls().nameless;
+  return () => tls().anonymous;
+}
+
+/** The client files if they include a certificate, otherwise the peer files. */
+function tlsPaths({ clientTls, peerTls }: ServerConfig): TlsPaths {
+  const side = clientTls.certFile === "" ? peerTls : clientTls;
+  return {
+    certFile: side.clientCertFile || side.certFile,
+    keyFile: side.clientKeyFile || side.keyFile,
+    caFile: side.trustedCaFile || peerTls.trustedCaFile,
+  };
 }
 
 function answerEndpoints(

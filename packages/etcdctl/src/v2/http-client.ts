@@ -1,10 +1,10 @@
 /**
- * HTTP requests to the members of a cluster, one after the other until one answers. Error texts are
- * those of etcd's own client, which scripts look for.
+ * Sends v2 API requests to the members of a cluster, failing over until one responds. The error
+ * messages are those of etcd's client, because scripts match them.
  */
 
-import { Agent, request as httpRequest, type IncomingMessage, STATUS_CODES } from "node:http";
-import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
+import { type IncomingHttpHeaders, STATUS_CODES } from "node:http";
+import { HttpTimeoutError, type TlsSettings, HttpClient as Transport } from "@kvorum/net";
 
 export interface HttpRequest {
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
@@ -12,33 +12,31 @@ export interface HttpRequest {
   readonly query?: string;
   readonly body?: string;
   readonly contentType?: string;
-  /** Not asked of another member after a failure: it may have been carried out. */
+  /** Never retried on another member, because a failed request may still have been applied. */
   readonly isOnce?: boolean;
-  /** May take as long as it likes once the answer has begun. */
-  readonly isLong?: boolean;
 }
 
 export interface HttpAnswer {
   readonly status: number;
-  readonly headers: IncomingMessage["headers"];
+  readonly headers: IncomingHttpHeaders;
   readonly body: string;
 }
 
 export interface HttpClientOptions {
   readonly endpoints: readonly string[];
-  readonly tls: { readonly ca?: string; readonly cert?: string; readonly key?: string };
-  /** Null: without a name. */
+  readonly tls: () => TlsSettings;
+  /** Null: anonymous. */
   readonly credentials: { readonly name: string; readonly password: string } | null;
-  /** From a request to the head of its answer. */
+  /** From the start of a request until its response headers arrive. */
   readonly headerTimeoutMs: number;
   /** Unix milliseconds; null: none. */
   readonly deadlineMs: number | null;
   readonly now: () => number;
-  /** Sees each request in the words of curl; null: nobody wants it. */
+  /** Receives each request as a curl command; null: disabled. */
   readonly debug: ((line: string) => void) | null;
 }
 
-/** No member gave an answer. */
+/** No member responded. */
 export class ClusterError extends Error {
   override readonly name = "ClusterError";
   readonly errors: readonly string[];
@@ -49,13 +47,13 @@ export class ClusterError extends Error {
     this.errors = errors;
   }
 
-  /** The text with what every member said, line by line. */
+  /** Each member's error, one per line. */
   get detail(): string {
     return this.errors.map((error, i) => `error #${i}: ${error}\n`).join("");
   }
 }
 
-/** The time for the whole command is over. */
+/** The command's total timeout expired. */
 export class DeadlineError extends Error {
   override readonly name = "DeadlineError";
 
@@ -64,18 +62,19 @@ export class DeadlineError extends Error {
   }
 }
 
-/** An answer larger than this is none of etcd's. */
-const MAX_ANSWER_BYTES = 1 << 30;
+/** etcd never sends a larger response. */
+const MAX_RESPONSE_BYTES = 1 << 30;
+const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class HttpClient {
   #options: HttpClientOptions;
-  /** The member that answered last. */
+  /** The member that responded last. */
   #first = 0;
-  /** Null: a connection for each request. */
-  #agents: { readonly http: Agent; readonly https: HttpsAgent } | null = null;
+  #transport: Transport;
 
   constructor(options: HttpClientOptions) {
     this.#options = options;
+    this.#transport = new Transport({ tls: options.tls });
   }
 
   get endpoints(): readonly string[] {
@@ -87,17 +86,14 @@ export class HttpClient {
     this.#first = 0;
   }
 
-  /** From here on requests take as long as they take. */
+  /** Removes the total timeout for later requests. */
   forgetDeadline(): void {
     this.#options = { ...this.#options, deadlineMs: null };
   }
 
-  /** For many requests: a connection each would use up the ports. */
+  /** Enables connection reuse, so that many requests do not exhaust the ephemeral ports. */
   keepConnections(): void {
-    this.#agents ??= {
-      http: new Agent({ keepAlive: true }),
-      https: new HttpsAgent({ keepAlive: true }),
-    };
+    this.#transport = new Transport({ tls: this.#options.tls, pool: {} });
   }
 
   /** @throws ClusterError, DeadlineError, or for `isOnce` the plain error of the first member. */
@@ -128,9 +124,9 @@ export class HttpClient {
     throw new ClusterError(errors);
   }
 
-  /** One member; rejects with an Error whose text says why it could not be reached. */
+  /** Sends to one member. Rejects with an Error that says why it could not be reached. */
   async sendTo(endpoint: string, request: HttpRequest): Promise<HttpAnswer> {
-    const { tls, credentials, deadlineMs, now, debug, headerTimeoutMs } = this.#options;
+    const { credentials, deadlineMs, now, debug, headerTimeoutMs } = this.#options;
     const url = urlOf(endpoint, request);
     const data = request.body === undefined ? "" : ` -d ${JSON.stringify(request.body)}`;
     debug?.(`cURL Command: curl -X ${request.method} ${url}${data}\n`);
@@ -144,55 +140,34 @@ export class HttpClient {
     }
     if (request.body !== undefined) {
       headers["Content-Type"] = request.contentType ?? "application/x-www-form-urlencoded";
-      headers["Content-Length"] = String(Buffer.byteLength(request.body));
     }
-    return await new Promise((resolve, reject) => {
-      const isSecure = url.startsWith("https:");
-      const agent = (isSecure ? this.#agents?.https : this.#agents?.http) ?? false;
-      const send = isSecure ? httpsRequest : httpRequest;
-      const sent = send(url, { ...tls, method: request.method, headers, agent });
-      const fail = (error: Error): void => {
-        clearTimeout(headerTimer);
-        clearTimeout(deadlineTimer);
-        sent.destroy();
-        reject(error);
-      };
-      const headerTimer = setTimeout(
-        () => fail(new Error(`client: endpoint ${endpoint} exceeded header timeout`)),
-        headerTimeoutMs,
-      );
-      const deadlineTimer = Number.isFinite(leftMs)
-        ? setTimeout(() => fail(new DeadlineError()), leftMs)
-        : undefined;
-      sent.on("error", (error) => fail(new Error(connectProblem(error, url))));
-      sent.on("response", (response) => {
-        clearTimeout(headerTimer);
-        collect(response).then(
-          (body) => {
-            clearTimeout(deadlineTimer);
-            resolve({ status: response.statusCode ?? 0, headers: response.headers, body });
-          },
-          (error: unknown) => fail(error instanceof Error ? error : new Error(String(error))),
-        );
+    const signal =
+      deadlineMs === null
+        ? undefined
+        : AbortSignal.timeout(Math.min(Math.ceil(leftMs), MAX_TIMER_MS));
+    try {
+      const response = await this.#transport.send(url, {
+        method: request.method,
+        headers,
+        body: request.body,
+        signal,
+        headersTimeoutMs: headerTimeoutMs,
+        maxBodyBytes: MAX_RESPONSE_BYTES,
       });
-      sent.end(request.body);
-    });
+      return { ...response, body: response.body.toString() };
+    } catch (cause) {
+      if (signal?.aborted) throw new DeadlineError();
+      const problem =
+        cause instanceof HttpTimeoutError
+          ? `client: endpoint ${endpoint} exceeded header timeout`
+          : connectProblem(cause as Error, url);
+      throw new Error(problem, { cause });
+    }
   }
 }
 
 function urlOf(endpoint: string, { path, query = "" }: HttpRequest): string {
   return `${endpoint.replace(/\/$/, "")}${path}${query === "" ? "" : `?${query}`}`;
-}
-
-async function collect(response: IncomingMessage): Promise<string> {
-  const parts: Buffer[] = [];
-  let size = 0;
-  for await (const part of response as AsyncIterable<Buffer>) {
-    size += part.length;
-    if (size > MAX_ANSWER_BYTES) throw new Error("the answer is too large");
-    parts.push(part);
-  }
-  return Buffer.concat(parts).toString("utf8");
 }
 
 const problems: { readonly [code: string]: string } = {
@@ -202,7 +177,7 @@ const problems: { readonly [code: string]: string } = {
   ETIMEDOUT: "i/o timeout",
 };
 
-/** In the words of Go, where there are any. */
+/** Go's message for the error, if Go has one. */
 function connectProblem(error: Error, url: string): string {
   const first = error instanceof AggregateError ? (error.errors[0] as Error) : error;
   const { code, address, port } = first as NodeJS.ErrnoException & {

@@ -1,9 +1,8 @@
 /** What the options in front of a command make: a client for the cluster, and the output format. */
 
-import { readFileSync } from "node:fs";
-import { defaultAuthorities } from "@kvorum/base/system";
 import { findEndpoints } from "@kvorum/client";
 import type { Terminal } from "@kvorum/command-line";
+import { defaultCas, type TlsCredentials, TlsInputError, watchTlsFiles } from "@kvorum/net";
 import { ExitCode, Failure, keyFailure, plainFailure } from "./failures.ts";
 import { ClusterError, DeadlineError, HttpClient } from "./http-client.ts";
 import type { Options } from "./options.ts";
@@ -22,13 +21,11 @@ export async function openSession(options: Options, terminal: Terminal): Promise
   const debug = options.flag("debug") ? (line: string) => terminal.writeError(line) : null;
   const endpoints = await endpointsOf(options, terminal);
   const tls = tlsOf(options, terminal);
-  const isSecure = endpoints.some((endpoint) => endpoint.startsWith("https:"));
+  let withSystemCas: TlsCredentials | null = null;
   const client = new HttpClient({
     endpoints,
-    tls:
-      isSecure && tls.ca === undefined
-        ? { ...tls, ca: String(defaultAuthorities(terminal.env)) }
-        : tls,
+    tls: () =>
+      tls.ca === undefined ? (withSystemCas ??= { ...tls, ca: defaultCas(terminal.env) }) : tls,
     credentials: await credentialsOf(options, terminal),
     headerTimeoutMs: options.milliseconds("timeout"),
     deadlineMs: terminal.wallMs() + options.milliseconds("total-timeout"),
@@ -126,26 +123,18 @@ async function discovered(
   });
 }
 
-function tlsOf(options: Options, terminal: Terminal): { ca?: string; cert?: string; key?: string } {
-  const read = (option: string, variable: string): string | undefined => {
-    const path = options.text(option) || (terminal.env[variable] ?? "");
-    if (path === "") return undefined;
-    try {
-      return readFileSync(path, "utf8");
-    } catch (error) {
-      const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
-      const reason = isMissing ? "no such file or directory" : (error as Error).message;
-      throw plainFailure(`open ${path}: ${reason}`);
-    }
-  };
-  const cert = read("cert-file", "ETCDCTL_CERT_FILE");
-  const key = read("key-file", "ETCDCTL_KEY_FILE");
-  const ca = read("ca-file", "ETCDCTL_CA_FILE");
-  return {
-    ...(ca === undefined ? {} : { ca }),
-    ...(cert === undefined ? {} : { cert }),
-    ...(key === undefined ? {} : { key }),
-  };
+function tlsOf(options: Options, terminal: Terminal): TlsCredentials {
+  const path = (option: string, variable: string): string =>
+    options.text(option) || (terminal.env[variable] ?? "");
+  try {
+    return watchTlsFiles({
+      certFile: path("cert-file", "ETCDCTL_CERT_FILE"),
+      keyFile: path("key-file", "ETCDCTL_KEY_FILE"),
+      caFile: path("ca-file", "ETCDCTL_CA_FILE"),
+    })();
+  } catch (error) {
+    throw error instanceof TlsInputError ? plainFailure(error.message) : error;
+  }
 }
 
 async function credentialsOf(

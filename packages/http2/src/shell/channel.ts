@@ -6,10 +6,11 @@
  */
 
 import { type LookupFunction, connect as netConnect, type Socket } from "node:net";
-import type { TLSSocket, ConnectionOptions as TlsOptions } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import { type Clock, Scheduler, type TimerHandle, type Timers } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
-import { connectTls, systemClock, systemTimers } from "@kvorum/base/system";
+import { systemClock, systemTimers } from "@kvorum/base/system";
+import { connectTls, type TlsSettings } from "@kvorum/net";
 import { SlabCopier, uninitialized } from "../core/byte-copy.ts";
 import { completeLimits, type Http2Limits } from "../core/limits.ts";
 import { MemoryBudget } from "../core/memory-account.ts";
@@ -33,8 +34,8 @@ export interface ChannelOptions {
   readonly path?: string;
   /** Finds the addresses of the host; node's own unless given. */
   readonly lookup?: LookupFunction;
-  /** Certificates, `servername`, `rejectUnauthorized` and so on; ALPN is set here. */
-  readonly tls?: TlsOptions;
+  /** Absent for a plaintext connection. */
+  readonly tls?: TlsSettings;
   /** The `:authority` header; by default host and port. */
   readonly authority?: string;
   /** For the whole way to the server's first SETTINGS; default 5000, 0 = none. */
@@ -248,25 +249,16 @@ class ConnectAttempt {
             ...(options.lookup === undefined ? {} : { lookup: options.lookup }),
           }
         : { path: options.path };
+    const onConnected = (): void => this.#connected();
     this.#socket =
       options.tls === undefined
-        ? netConnect({ ...target, noDelay: true })
-        : connectTls({
-            ...(options.host === undefined || isIp(options.host)
-              ? {}
-              : { servername: options.host }),
-            ...options.tls,
-            ...target,
-            ALPNProtocols: ["h2"],
-          });
+        ? netConnect({ ...target, noDelay: true }, onConnected)
+        : connectTls({ ...target, ALPNProtocols: ["h2"] }, options.tls, onConnected);
     this.#socket.on("error", this.#onError);
     this.#socket.on("close", () => {
       const reason = new Error(this.#channel === null ? "closed" : "closed before SETTINGS");
       this.#fail(dialError(this.#options, reason));
     });
-    this.#socket.once(options.tls === undefined ? "connect" : "secureConnect", () =>
-      this.#connected(),
-    );
     const timeoutMs = options.connectTimeoutMs ?? DEFAULT_CONNECT_TIMEOUT_MS;
     if (timeoutMs > 0) {
       this.#timer = (options.timers ?? systemTimers).after(timeoutMs, () => {
@@ -544,10 +536,6 @@ function authorityOf(options: ChannelOptions): string {
   if (options.path !== undefined) return "localhost";
   const host = options.host ?? "127.0.0.1";
   return `${host.includes(":") ? `[${host}]` : host}:${options.port ?? 0}`;
-}
-
-function isIp(host: string): boolean {
-  return /^[0-9.]+$/.test(host) || host.includes(":");
 }
 
 const GO_SYSTEM_ERRORS: ReadonlyMap<string, string> = new Map([

@@ -9,6 +9,7 @@
 import type { Timers } from "@kvorum/base";
 import { bytesToUtf8, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
 import type { AddressBook } from "@kvorum/names";
+import type { HttpResponse } from "@kvorum/net";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
 import {
   type PeerHash,
@@ -22,12 +23,7 @@ import {
 import { APPLIES_V2, KVORUM_HEADER } from "./kvorum-header.ts";
 import { decodeLease } from "./lease-answer.ts";
 import { decodeMemberList } from "./member-list.ts";
-import {
-  type HttpAnswer,
-  PeerConnections,
-  type Question,
-  type TlsForConnection,
-} from "./peer-connections.ts";
+import { PeerConnections, type PeerRequest, type TlsForConnection } from "./peer-connections.ts";
 import {
   errorOf,
   hashVerdicts,
@@ -87,15 +83,15 @@ export class HttpPeerRequests implements PeerRequests {
     limits: RequestLimits & { readonly token?: string },
   ): Promise<readonly etcdserverpb.Member[]> {
     const { token = "" } = limits;
-    const question: Question = {
+    const request: PeerRequest = {
       method: "POST",
       path: `/members/promote/${BigInt.asUintN(64, id)}`,
       headers: token === "" ? {} : { Authorization: token },
       body: EMPTY_BYTES,
-      isRepeatable: false,
+      isIdempotent: false,
     };
     try {
-      return await this.#ask(urls, question, limits, promoteVerdicts, ({ body }) =>
+      return await this.#ask(urls, request, limits, promoteVerdicts, ({ body }) =>
         decodeMemberList(bytesToUtf8(body)),
       );
     } catch (error) {
@@ -108,7 +104,7 @@ export class HttpPeerRequests implements PeerRequests {
 
   hashKv(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
     const clusterId = this.#options.clusterId();
-    const question: Question = {
+    const request: PeerRequest = {
       method: "GET",
       path: "/members/hashkv",
       headers: {
@@ -116,15 +112,15 @@ export class HttpPeerRequests implements PeerRequests {
         ...(clusterId === null ? {} : { "X-Etcd-Cluster-ID": clusterId.toString(16) }),
       },
       body: utf8ToBytes(revision === 0 ? "{}" : `{"revision":${revision}}`),
-      isRepeatable: true,
+      isIdempotent: true,
     };
-    return this.#ask(urls, question, limits, hashVerdicts, ({ body }) => readHash(body));
+    return this.#ask(urls, request, limits, hashVerdicts, ({ body }) => readHash(body));
   }
 
   renewLease(urls: readonly string[], id: bigint, limits: RequestLimits): Promise<number> {
     const body = etcdserverpb.encodeLeaseKeepAliveRequest({ ID: id });
-    const question = post("/leases", body);
-    return this.#ask(urls, question, limits, renewVerdicts, (answer) => {
+    const request = post("/leases", body);
+    return this.#ask(urls, request, limits, renewVerdicts, (answer) => {
       const response = etcdserverpb.decodeLeaseKeepAliveResponse(answer.body);
       return response.ID === id ? response.TTL : null;
     });
@@ -138,8 +134,7 @@ export class HttpPeerRequests implements PeerRequests {
     const body = leasepb.encodeLeaseInternalRequest({
       LeaseTimeToLiveRequest: { ID: request.id, keys: request.keys },
     });
-    const question = post("/leases/internal", body);
-    return this.#ask(urls, question, limits, timeToLiveVerdicts, (answer) => {
+    return this.#ask(urls, post("/leases/internal", body), limits, timeToLiveVerdicts, (answer) => {
       const lease = decodeLease(answer.body);
       return lease?.id === request.id ? lease : null;
     });
@@ -154,12 +149,12 @@ export class HttpPeerRequests implements PeerRequests {
   /** @param read - null for a body that is no answer; may throw DecodeError. */
   async #ask<T>(
     urls: readonly string[],
-    question: Question,
+    request: PeerRequest,
     { timeoutMs }: RequestLimits,
     verdicts: VerdictTable,
-    read: (answer: HttpAnswer) => T | null,
+    read: (answer: HttpResponse) => T | null,
   ): Promise<T> {
-    const what = `${question.method} ${question.path}`;
+    const what = `${request.method} ${request.path}`;
     if (this.#isClosed) throw new PeerRequestError(`${what}: the connections were closed`);
     const end = new AbortController();
     this.#open.add(end);
@@ -169,8 +164,8 @@ export class HttpPeerRequests implements PeerRequests {
       for (const url of urls) {
         if (end.signal.aborted) break;
         try {
-          const answer = await this.#connections.ask(url, question, end.signal);
-          return readAnswer(answer, `${question.method} ${url}${question.path}`, verdicts, read);
+          const answer = await this.#connections.send(url, request, end.signal);
+          return readAnswer(answer, `${request.method} ${url}${request.path}`, verdicts, read);
         } catch (error) {
           if (!(error instanceof PeerRequestError)) throw error;
           failure = error;
@@ -184,12 +179,12 @@ export class HttpPeerRequests implements PeerRequests {
   }
 }
 
-function get(path: string): Question {
-  return { method: "GET", path, headers: {}, body: null, isRepeatable: true };
+function get(path: string): PeerRequest {
+  return { method: "GET", path, headers: {}, body: null, isIdempotent: true };
 }
 
-function post(path: string, body: Uint8Array): Question {
-  return { method: "POST", path, headers: protobuf, body, isRepeatable: true };
+function post(path: string, body: Uint8Array): PeerRequest {
+  return { method: "POST", path, headers: protobuf, body, isIdempotent: true };
 }
 
 /** Of a refusal's text, what a message repeats. */
@@ -197,10 +192,10 @@ const SHOWN_CHARS = 200;
 
 /** @throws RequestError for a verdict, PeerRequestError for anything else that is no answer. */
 function readAnswer<T>(
-  answer: HttpAnswer,
+  answer: HttpResponse,
   what: string,
   verdicts: VerdictTable,
-  read: (answer: HttpAnswer) => T | null,
+  read: (answer: HttpResponse) => T | null,
 ): T {
   const { status, body } = answer;
   if (status !== 200) {
@@ -226,7 +221,7 @@ function parseHexId(header: string | string[] | undefined): bigint | null {
     : null;
 }
 
-function readVersions({ headers, body }: HttpAnswer): PeerVersions | null {
+function readVersions({ headers, body }: HttpResponse): PeerVersions | null {
   const fields = readObject(body);
   if (fields === null) return null;
   const { etcdserver: server, etcdcluster: cluster, storage } = fields;

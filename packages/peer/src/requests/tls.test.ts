@@ -7,8 +7,9 @@ import { createServer } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
-import type { ConnectionOptions, TLSSocket } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import { realTimers } from "@kvorum/base/testing";
+import type { TlsSettings } from "@kvorum/net";
 import { PeerRequestError } from "../requests-port.ts";
 import { HttpPeerRequests } from "./http-peer-requests.ts";
 import { serveWith } from "./testing/loopback.ts";
@@ -50,7 +51,7 @@ test("HttpPeerRequests asks for TLS options anew for each connection and offers 
   );
   server.on("secureConnection", (socket: TLSSocket) => protocols.push(socket.alpnProtocol));
   await using loopback = await serveWith(server, "https");
-  let options: ConnectionOptions = { ca: cert, cert, key };
+  let options: TlsSettings = { ca: cert, cert, key };
   let askedCount = 0;
   const requests = new HttpPeerRequests({
     timers: realTimers,
@@ -67,7 +68,7 @@ test("HttpPeerRequests asks for TLS options anew for each connection and offers 
   assert.deepEqual([askedCount, protocols], [1, [false]]);
 
   // Each of these takes a new connection, for no kept one is left.
-  const refused = async (changed: ConnectionOptions): Promise<void> => {
+  const refused = async (changed: TlsSettings): Promise<void> => {
     server.closeAllConnections();
     options = changed;
     await assert.rejects(requests.promote([loopback.url], 1n, LIMITS), PeerRequestError);

@@ -5,9 +5,9 @@
  * `closed` with the reason, unless it closed the connection itself: then nothing more.
  */
 
-import { connect as connectTcp, isIP, type Socket } from "node:net";
+import { connect as connectTcp, type Socket } from "node:net";
 import type { TimerHandle } from "@kvorum/base";
-import { connectTls } from "@kvorum/base/system";
+import { connectTls } from "@kvorum/net";
 import { AnswerReader, type AnswerSink } from "./http-answer.ts";
 import { chunksTo } from "./socket-io.ts";
 import type { TransportContext } from "./transport-context.ts";
@@ -50,7 +50,6 @@ export class ClientConnection {
     this.#socket = socket;
     context.track(socket);
     socket.setNoDelay(true);
-    socket.once(url.isTls ? "secureConnect" : "connect", () => this.#opened());
     socket.on("error", (error: Error) => this.#lost(reasonOf(error)));
     socket.on("end", () => this.#ended());
     socket.on("close", () => this.#ended());
@@ -104,11 +103,10 @@ export class ClientConnection {
             onread,
             ...(localAddress === null ? {} : { localAddress }),
           };
-    if (!isTls) return connectTcp({ ...way, noDelay: true });
+    const onOpened = (): void => this.#opened();
+    if (!isTls) return connectTcp({ ...way, noDelay: true }, onOpened);
     if (this.#context.tls === null) throw new Error("no TLS is configured for peers");
-    const options = this.#context.tls();
-    const servername = "host" in target && isIP(target.host) === 0 ? target.host : null;
-    return connectTls({ ...(servername === null ? {} : { servername }), ...options, ...way });
+    return connectTls(way, this.#context.tls(), onOpened);
   }
 
   /** How long the next step towards an open connection may take. */

@@ -4,8 +4,9 @@ import assert from "node:assert/strict";
 import { createServer } from "node:https";
 import { createServer as createTcpServer, type Socket } from "node:net";
 import { type TestContext, test } from "node:test";
-import type { ConnectionOptions, TLSSocket } from "node:tls";
+import type { TLSSocket } from "node:tls";
 import { FakeTime } from "@kvorum/base/testing";
+import type { TlsSettings } from "@kvorum/net";
 import { raftpb } from "@kvorum/proto";
 import { CERTIFICATE, KEY } from "../testing/identity.ts";
 import { startMember, turn } from "../testing/scripted-peer.ts";
@@ -20,7 +21,7 @@ const MUTUAL = { ca: CERTIFICATE, cert: CERTIFICATE, key: KEY };
 async function tlsMember(
   t: TestContext,
   id: bigint,
-  tls: (() => ConnectionOptions) | null,
+  tls: (() => TlsSettings) | null,
   time: { clock?: FakeTime; timers?: FakeTime } = {},
 ): Promise<{ member: TestMember; protocols: unknown[] }> {
   const protocols: unknown[] = [];
@@ -80,7 +81,7 @@ test("HttpTransport speaks TLS with options asked for anew for each connection",
 test("HttpTransport keeps trying while certificates are missing, unreadable or refused", async (t) => {
   const { member: b } = await tlsMember(t, B, () => MUTUAL);
   b.transport.addPeer(A, ["https://127.0.0.1:1"]);
-  const cases: readonly (readonly [(() => ConnectionOptions) | null, RegExp])[] = [
+  const cases: readonly (readonly [(() => TlsSettings) | null, RegExp])[] = [
     [null, /no TLS is configured for peers/],
     [
       () => {
@@ -89,7 +90,7 @@ test("HttpTransport keeps trying while certificates are missing, unreadable or r
       /open peer\.pem: no such file/,
     ],
     [() => ({ cert: CERTIFICATE, key: KEY }), /self-signed certificate/],
-    [() => ({ ca: CERTIFICATE }), /alert|ECONNRESET|EOF|EPIPE/],
+    [() => ({ ca: CERTIFICATE }), /remote error: tls: certificate required|ECONNRESET|EOF|EPIPE/],
   ];
   for (const [tls, reason] of cases) {
     const a = await startMember(t, { id: A, tls });

@@ -4,9 +4,9 @@
  * of the server need this package.
  */
 
-import type { ConnectionOptions } from "node:tls";
 import type { Clock, Timers } from "@kvorum/base";
 import type { AddressBook } from "@kvorum/names";
+import type { TlsSettings } from "@kvorum/net";
 import type { TransportLimits } from "../limits.ts";
 import type { PeerReceiver } from "../transport-port.ts";
 
@@ -15,7 +15,7 @@ import type { PeerReceiver } from "../transport-port.ts";
  * read again. The transport adds host, port, server name; it offers no ALPN unless these do, as
  * Go members do. A throw fails that one attempt.
  */
-export type PeerTlsOptions = () => ConnectionOptions;
+export type PeerTlsOptions = () => TlsSettings;
 
 export type PeerLogFields = {
   readonly [name: string]: string | number | boolean | readonly string[] | null;

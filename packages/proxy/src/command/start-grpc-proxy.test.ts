@@ -47,5 +47,5 @@ test("a gRPC proxy shows the cluster no certificate that names a user", {
   assert.deepEqual(await start(...flags(nameless)), [1, "taken\n"]);
   const [code, errors] = await start(...flags({ cert: named.key, key: named.key }));
   assert.equal(code, 1);
-  assert.ok(errors.startsWith(`${named.key}: `), errors);
+  assert.ok(errors.includes(`certificate input in ${named.key}: `), errors);
 });

@@ -1,9 +1,9 @@
 /** `etcd grpc-proxy start`. docs/spec/proxies.md 2. */
 
 import type { Server as HttpServer } from "node:http";
-import { certificateCommonName, defaultAuthorities } from "@kvorum/base/system";
 import { parseEndpoint, type ReadTls, type TlsOptions, usesTls } from "@kvorum/client";
-import { CommandError, checkTlsPair, type FlagSet } from "@kvorum/command-line";
+import { CommandError, type FlagSet } from "@kvorum/command-line";
+import { defaultCas, leafCertificate, TlsInputError, watchTlsFiles } from "@kvorum/net";
 import { initialEndpoints } from "../endpoints/member-endpoints.ts";
 import { GrpcProxy } from "../grpc-proxy.ts";
 import type { ListenTls, ProxyListener } from "../listening-port.ts";
@@ -127,38 +127,22 @@ function clusterTls(flags: FlagSet, endpoints: readonly string[]): ReadTls | nul
   const isSkipped = flags.bool("insecure-skip-tls-verify");
   const hasAny = [cert, key, ca].some((path) => path !== "") || isSkipped;
   if (!usesTls(endpoints.map(parseEndpoint), hasAny)) return null;
-  if ((cert === "") !== (key === "")) {
-    throw new CommandError(
-      1,
-      `KeyFile and CertFile must both be present[key: ${key}, cert: ${cert}]`,
-    );
-  }
-  const defaultCa = ca === "" ? defaultAuthorities(process.env) : null;
-  const read: ReadTls = () => ({
-    ...(cert === "" ? {} : readNamelessPair(cert, key)),
-    ca: defaultCa ?? readFile(ca),
-    isServerVerified: !isSkipped,
-  });
-  read();
-  return read;
-}
-
-/**
- * A certificate that names nobody, with its key: with --client-cert-auth members take a common name for
- * the user, and all clients of the proxy would be that one. @throws CommandError in etcd's words.
- */
-function readNamelessPair(certPath: string, keyPath: string): Pick<TlsOptions, "cert" | "key"> {
-  const [cert, key] = [readFile(certPath), readFile(keyPath)];
-  let name: string;
+  const defaults = ca === "" ? { ca: defaultCas(process.env) } : {};
   try {
-    checkTlsPair(cert, key);
-    name = certificateCommonName(cert);
+    const readFiles = watchTlsFiles({ certFile: cert, keyFile: key, caFile: ca });
+    const read: ReadTls = () => {
+      const credentials = readFiles();
+      // Members with --client-cert-auth would treat every client of the proxy as this user.
+      const user =
+        credentials.cert === undefined ? "" : leafCertificate(credentials.cert).commonName;
+      if (user !== "") throw new TlsInputError(`cert has non empty Common Name (${user}): ${cert}`);
+      return { ...defaults, ...credentials, isServerVerified: !isSkipped };
+    };
+    read();
+    return read;
   } catch (error) {
-    const text = error instanceof Error ? error.message : String(error);
-    throw new CommandError(1, `${certPath}: ${text}`, error);
+    throw error instanceof TlsInputError ? new CommandError(1, error.message, error) : error;
   }
-  if (name === "") return { cert, key };
-  throw new CommandError(1, `cert has non empty Common Name (${name}): ${certPath}`);
 }
 
 function listenTlsOf(flags: FlagSet): ListenTls | null {

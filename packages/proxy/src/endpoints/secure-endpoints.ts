@@ -1,11 +1,10 @@
 /**
- * Of members that DNS named, those that prove to be meant: over TLS, with a certificate for the
- * domain that an authority vouches for. Anybody may answer for a name without that.
+ * Filters endpoints from DNS, which can be forged, down to those that serve TLS with a trusted
+ * certificate for the discovery domain.
  */
 
-import { connect } from "node:tls";
-import { defaultAuthorities } from "@kvorum/base/system";
 import { addressText, parseEndpoint } from "@kvorum/client";
+import { connectTls, defaultCas, type TlsSettings } from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 
 const PROBE_TIMEOUT_MS = 5000;
@@ -13,44 +12,31 @@ const PROBE_TIMEOUT_MS = 5000;
 export async function secureEndpoints(
   endpoints: readonly string[],
   options: {
-    /** PEM; null: the system's authorities. */
+    /** PEM; null: the system's CAs. */
     readonly ca: Uint8Array | null;
     readonly domain: string;
     readonly log: Logger;
   },
 ): Promise<readonly string[]> {
-  const refusals = await Promise.all(endpoints.map((endpoint) => probe(endpoint, options)));
-  const refused = refusals.filter((refusal) => refusal !== null);
-  if (refused.length > 0) {
-    options.log.warn("failed to validate discovered endpoints", { error: refused.join(", ") });
-  }
-  return endpoints.filter((_, i) => refusals[i] === null);
+  const tls = { ca: options.ca ?? defaultCas(process.env), serverName: options.domain };
+  const problems = await Promise.all(endpoints.map((endpoint) => probe(endpoint, tls)));
+  const error = problems.filter((problem) => problem !== null).join(", ");
+  if (error !== "") options.log.warn("failed to validate discovered endpoints", { error });
+  return endpoints.filter((_, i) => problems[i] === null);
 }
 
-/** Why the endpoint is not taken, or null. */
-function probe(
-  endpoint: string,
-  { ca, domain }: { readonly ca: Uint8Array | null; readonly domain: string },
-): Promise<string | null> {
-  const { address, security } = parseEndpoint(endpoint);
-  if (security !== "tls" || address.kind !== "tcp") {
-    return Promise.resolve(`"${endpoint}" is insecure`);
-  }
+/** Resolves with the reason for rejecting the endpoint, or null. */
+function probe(text: string, tls: TlsSettings): Promise<string | null> {
+  const endpoint = parseEndpoint(text);
+  const { address, security } = endpoint;
+  if (security !== "tls" || address.kind !== "tcp") return Promise.resolve(`"${text}" is insecure`);
   return new Promise((resolve) => {
-    const socket = connect({
-      host: address.host,
-      port: address.port,
-      servername: domain,
-      ca: Buffer.from(ca ?? defaultAuthorities(process.env)),
-      timeout: PROBE_TIMEOUT_MS,
-    });
-    const settle = (refusal: string | null): void => {
+    const settle = (problem: string | null): void => {
       socket.destroy();
-      resolve(refusal);
+      resolve(problem === null ? null : `${addressText(endpoint)}: ${problem}`);
     };
-    const name = addressText(parseEndpoint(endpoint));
-    socket.on("secureConnect", () => settle(null));
-    socket.on("timeout", () => settle(`${name}: no answer in time`));
-    socket.on("error", (error) => settle(`${name}: ${error.message}`));
+    const socket = connectTls({ host: address.host, port: address.port }, tls, () => settle(null));
+    socket.setTimeout(PROBE_TIMEOUT_MS, () => settle("timed out"));
+    socket.on("error", (error: Error) => settle(error.message));
   });
 }

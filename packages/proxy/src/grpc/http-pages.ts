@@ -1,10 +1,10 @@
 /** What the proxy answers to plain HTTP: metrics and health, the cluster's and its own. */
 
-import { createServer, get, type Server } from "node:http";
-import { get as getSecure } from "node:https";
+import { createServer, type Server } from "node:http";
 import { utf8ToBytes } from "@kvorum/base";
-import { addressText, type Client, type ReadTls, type TlsOptions } from "@kvorum/client";
+import { type Client, endpointUrl, type ReadTls, usesTls } from "@kvorum/client";
 import type { HttpHandler } from "@kvorum/http2";
+import { HttpClient } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type MetricsRegistry } from "@kvorum/telemetry";
 import { checkCluster, checkProxy, type Health } from "./health.ts";
 
@@ -101,49 +101,15 @@ function healthAnswer(health: Health): PageAnswer {
 async function clusterMetrics({ client, tls }: PagesOptions): Promise<PageAnswer> {
   let failure = "there is no endpoint";
   for (const endpoint of client.endpoints) {
-    if (endpoint.address.kind !== "tcp") continue;
-    const isSecure =
-      endpoint.security === "tls" || (endpoint.security === "unsaid" && tls !== null);
-    const url = `${isSecure ? "https" : "http"}://${addressText(endpoint)}/metrics`;
+    const url = endpointUrl(endpoint, usesTls([endpoint], tls !== null));
     try {
-      const { type, body } = await fetchPage(url, isSecure ? (tls?.() ?? null) : null);
-      return pageAnswer(200, type, body);
+      const request = { path: "/metrics", idleTimeoutMs: METRICS_TIMEOUT_MS };
+      const { status, headers, body } = await new HttpClient({ tls }).send(url, request);
+      if (status !== 200) throw new Error(`status ${status}`);
+      return pageAnswer(200, headers["content-type"] ?? "text/plain", body);
     } catch (error) {
-      failure = `${url}: ${error instanceof Error ? error.message : String(error)}`;
+      failure = `${url}/metrics: ${error instanceof Error ? error.message : String(error)}`;
     }
   }
   throw new Error(`failed to get the metrics of a member: ${failure}`);
-}
-
-function fetchPage(
-  url: string,
-  tls: TlsOptions | null,
-): Promise<{ readonly type: string; readonly body: Uint8Array }> {
-  const options = {
-    timeout: METRICS_TIMEOUT_MS,
-    ...(tls === null
-      ? {}
-      : {
-          rejectUnauthorized: tls.isServerVerified !== false,
-          ...(tls.ca === undefined ? {} : { ca: Buffer.from(tls.ca) }),
-          ...(tls.cert === undefined ? {} : { cert: Buffer.from(tls.cert) }),
-          ...(tls.key === undefined ? {} : { key: Buffer.from(tls.key) }),
-        }),
-  };
-  return new Promise((resolve, reject) => {
-    const request = (url.startsWith("https") ? getSecure : get)(url, options, (answer) => {
-      const chunks: Buffer[] = [];
-      answer.on("data", (chunk: Buffer) => chunks.push(chunk));
-      answer.on("error", reject);
-      answer.on("end", () => {
-        if (answer.statusCode !== 200) reject(new Error(`status ${answer.statusCode}`));
-        else {
-          const type = answer.headers["content-type"] ?? "text/plain";
-          resolve({ type, body: Buffer.concat(chunks) });
-        }
-      });
-    });
-    request.on("timeout", () => request.destroy(new Error("no answer in time")));
-    request.on("error", reject);
-  });
 }

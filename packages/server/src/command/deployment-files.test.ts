@@ -5,11 +5,12 @@ import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { realClock, realTimers } from "@kvorum/base/testing";
+import type { Certificate } from "@kvorum/net";
 import { parse } from "yaml";
 import type { Environment } from "../config/environment.ts";
 import { environmentName, flagNames } from "../config/flags.ts";
 import type { ServerConfig } from "../config/server-config.ts";
-import { checkAddressByName, type PresentedCertificate } from "../tls/client-identity.ts";
+import { checkAddressByName } from "../tls/client-identity.ts";
 import { decideStart } from "./start-command.ts";
 
 function deployFile(name: string): string {
@@ -80,7 +81,9 @@ test("members of the chart take each other for peers by the names that it asks o
   const names = [...deployFile("chart/values.yaml").matchAll(/^# {3}(\S+)$/gm)].map((match) =>
     match[1]!.replace("<release>", "etcd").replace("<namespace>", "prod"),
   );
-  const client = { names: { dnsNames: names, ipAddresses: [] } } as unknown as PresentedCertificate;
+  const client = {
+    extensions: { alternativeNames: { dnsNames: names } },
+  } as unknown as Certificate;
   // As Kubernetes answers: for the address of a pod, its full name alone.
   const resolver = {
     listed: () => [],

@@ -1,15 +1,13 @@
 import assert from "node:assert/strict";
-import { X509Certificate } from "node:crypto";
 import { before, test } from "node:test";
+import { type Certificate, leafCertificate } from "@kvorum/net";
 import {
   checkAddressByName,
   checkAllowedNames,
   fitsAddress,
   type IdentityRules,
   type NameResolver,
-  type PresentedCertificate,
   plainAddress,
-  presented,
 } from "./client-identity.ts";
 import { Authority, type IssueOptions } from "./testing/authority.ts";
 
@@ -19,9 +17,9 @@ before(async () => {
   authority = await Authority.create();
 });
 
-async function client(options: Partial<IssueOptions>): Promise<PresentedCertificate> {
+async function client(options: Partial<IssueOptions>): Promise<Certificate> {
   const { cert } = await authority.issue({ commonName: "member", ...options });
-  return presented(new X509Certificate(cert));
+  return leafCertificate(cert);
 }
 
 function resolver(

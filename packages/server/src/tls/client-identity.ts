@@ -1,109 +1,75 @@
 /**
- * Who a client with a verified certificate is, and whether it may be: allowed common names or host
- * names, names that fit the address it comes from, no revoked serial number.
- * docs/spec/peer-protocol.md 11; the order and the texts are etcd's.
+ * Checks a verified certificate against the allowed names, the remote address and the CRL. The
+ * order and the messages are etcd's (docs/spec/peer-protocol.md 11).
  *
- * The rule of addresses: a certificate without names fits everywhere; else its IP names must hold
- * the remote address, or one of its DNS names must stand for it: a name that the address has in the
- * hosts file or by reverse lookup (`*.` covers any number of labels), or one that resolves to it. The
- * hosts file hides nothing that name servers say: it may list one network of a host, or 127.0.1.1.
+ * A certificate without IP or DNS names may connect from anywhere. Otherwise it must list the remote
+ * address, or a DNS name that belongs to it: a name of the address in the hosts file or by reverse
+ * lookup (`*.` covers any number of labels), or a name that resolves to it. DNS is queried even if
+ * the hosts file has an entry, because that may list only one of a host's networks, or 127.0.1.1.
  */
 
-import type { X509Certificate } from "node:crypto";
-import { isIP } from "node:net";
 import { quoteText } from "@kvorum/base";
-import { type AlternativeNames, parseAlternativeNames } from "./alternative-names.ts";
+import { type Certificate, canonicalIp, formatIp, matchesHost } from "@kvorum/net";
 import type { RevocationList } from "./revocation-list.ts";
-import { canonicalSerial, type SerialNumbers } from "./revoked-serials.ts";
+import type { SerialNumbers } from "./revoked-serials.ts";
 
-/** The client is refused; the message is for the log. */
+/** The client is rejected. The message is for the log. */
 export class IdentityRefused extends Error {
   override readonly name = "IdentityRefused";
 }
 
-/** Lookups of names. Those that wait reject where there is none; an aborted signal ends them. */
+/** The asynchronous lookups reject if they find nothing or the signal is aborted. */
 export interface NameResolver {
-  /** Names of an address in the hosts file. The others are asked only where none of them fits. */
+  /** The names of an address in the hosts file. DNS is queried only if none of them matches. */
   listed(address: string): readonly string[];
-  /** Names of an address. */
+  /** The names of an address in DNS. */
   reverse(address: string, signal: AbortSignal): Promise<readonly string[]>;
-  /** Addresses of a name, of both families. */
+  /** The IPv4 and IPv6 addresses of a name. */
   addresses(name: string, signal: AbortSignal): Promise<readonly string[]>;
 }
 
 export interface IdentityRules {
   readonly allowedCommonNames: readonly string[];
   readonly allowedHostnames: readonly string[];
-  /** Where the client comes from does not count. */
+  /** Disables the check of the remote address. */
   readonly skipsAddress: boolean;
   readonly revoked: RevocationList | null;
 }
 
-/** A certificate that was presented, and those that vouch for it. */
-export interface PresentedCertificate {
-  readonly leaf: X509Certificate;
-  readonly commonName: string | null;
-  readonly names: AlternativeNames;
-}
-
-/** @throws IdentityRefused for names that cannot be read */
-export function presented(leaf: X509Certificate): PresentedCertificate {
-  let names: AlternativeNames;
-  try {
-    names = parseAlternativeNames(leaf.subjectAltName);
-  } catch (cause) {
-    throw new IdentityRefused("x509: unreadable subject alternative names", { cause });
-  }
-  return { leaf, commonName: commonNameOf(leaf), names };
-}
-
-/** The subject's common name, the last where there are several, as in Go. */
-export function commonNameOf(leaf: X509Certificate): string | null {
-  const subject = leaf.toLegacyObject().subject as { readonly CN?: string | string[] } | undefined;
-  const name = subject?.CN;
-  return (Array.isArray(name) ? name[name.length - 1] : name) ?? null;
-}
-
-/** @throws IdentityRefused unless the certificate has one of the allowed names, if there are any */
+/** @throws IdentityRefused if allowed names are configured and the certificate has none of them */
 export function checkAllowedNames(
-  { leaf, commonName }: Pick<PresentedCertificate, "leaf" | "commonName">,
-  { allowedCommonNames, allowedHostnames }: IdentityRules,
+  leaf: Certificate,
+  rules: Pick<IdentityRules, "allowedCommonNames" | "allowedHostnames">,
 ): void {
+  const { allowedCommonNames, allowedHostnames } = rules;
   const isAllowed =
     allowedCommonNames.length > 0
-      ? commonName !== null && allowedCommonNames.includes(commonName)
-      : allowedHostnames.length === 0 || allowedHostnames.some((name) => isFor(leaf, name));
+      ? allowedCommonNames.includes(leaf.commonName)
+      : allowedHostnames.length === 0 || allowedHostnames.some((name) => matchesHost(leaf, name));
   if (!isAllowed) throw new IdentityRefused("client certificate authentication failed");
 }
 
-/** By its alternative names only; a name may be an IP address. */
-function isFor(leaf: X509Certificate, name: string): boolean {
-  if (isIP(name) !== 0) return leaf.checkIP(name) !== undefined;
-  return leaf.checkHost(name, { subject: "never", partialWildcards: false }) !== undefined;
-}
-
 /**
- * Whether a certificate fits the address: null where that takes lookups.
- * @throws IdentityRefused where it does not, and no lookup could change that
+ * Returns true if the certificate may connect from the address, or null if that requires lookups.
+ * @throws IdentityRefused if it may not, whatever a lookup would return
  */
-export function fitsAddress(client: PresentedCertificate, address: string): true | null {
-  const { dnsNames, ipAddresses } = client.names;
-  if (dnsNames.length === 0 && ipAddresses.length === 0) return true;
-  if (ipAddresses.length > 0 && client.leaf.checkIP(address) !== undefined) return true;
+export function fitsAddress(leaf: Certificate, address: string): true | null {
+  const { dnsNames, ipAddresses } = leaf.extensions.alternativeNames;
+  if (dnsNames.length + ipAddresses.length === 0 || matchesHost(leaf, address)) return true;
   if (dnsNames.length > 0) return null;
   throw new IdentityRefused(
-    `x509: certificate is valid for ${ipAddresses.join(", ")}, not ${address}`,
+    `x509: certificate is valid for ${ipAddresses.map(formatIp).join(", ")}, not ${address}`,
   );
 }
 
-/** @throws IdentityRefused unless one of the DNS names stands for the address */
+/** @throws IdentityRefused unless one of the certificate's DNS names belongs to the address */
 export async function checkAddressByName(
-  client: PresentedCertificate,
+  leaf: Certificate,
   address: string,
   resolver: NameResolver,
   signal: AbortSignal,
 ): Promise<void> {
-  const { dnsNames } = client.names;
+  const { dnsNames } = leaf.extensions.alternativeNames;
   const wildcards = dnsNames.filter((name) => name.startsWith("*."));
   const exact = dnsNames.filter((name) => !name.startsWith("*."));
   const failures: string[] = [];
@@ -140,22 +106,21 @@ function canonicalName(name: string): string {
   return name.toLowerCase().replace(/\.$/, "");
 }
 
-/**
- * @param serials - of the certificate and of those that vouch for it, hexadecimal
- * @throws IdentityRefused for a revoked one
- */
-export function checkRevocation(serials: readonly string[], revoked: SerialNumbers): void {
-  for (const serial of serials) {
-    const text = canonicalSerial(serial);
-    if (revoked.some((part) => part.has(text))) {
-      throw new IdentityRefused(
-        `transport: certificate serial ${serial.toLowerCase().replace(/^(00)+/, "")} revoked`,
-      );
-    }
+/** @throws IdentityRefused if one of the presented certificates is revoked */
+export function checkRevocation(
+  presented: readonly Pick<Certificate, "serialNumber">[],
+  revoked: SerialNumbers,
+): void {
+  for (const { serialNumber } of presented) {
+    if (!revoked.some((part) => part.has(serialNumber))) continue;
+    const hex = serialNumber.toString(16);
+    throw new IdentityRefused(
+      `transport: certificate serial ${hex.length % 2 === 0 ? "" : "0"}${hex} revoked`,
+    );
   }
 }
 
-/** An IPv4 address that came over an IPv6 socket, in its plain form. */
+/** Removes the zone, and the IPv6 prefix of an IPv4 client on a dual-stack socket. */
 export function plainAddress(address: string): string {
-  return address.replace(/^::ffff:(?=\d+\.\d+\.\d+\.\d+$)/i, "").replace(/%.*$/, "");
+  return canonicalIp(address) ?? address;
 }

@@ -3,7 +3,7 @@ import { X509Certificate } from "node:crypto";
 import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, type TestContext, test } from "node:test";
-import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
+import { connectTls, type TlsSettings } from "@kvorum/net";
 import type { TlsFiles } from "../config/server-config.ts";
 import { testConfig } from "../testing/test-server.ts";
 import { createTls, type MemberTls, type TlsPorts } from "./create-tls.ts";
@@ -65,7 +65,7 @@ test("createTls() gives no server sides where no URL is secure, and can still di
   assert.equal(tls.client, null);
   assert.equal(tls.peer, null);
   assert.deepEqual(lines, []);
-  assert.equal(tls.dialPeer().rejectUnauthorized, true);
+  assert.equal(tls.dialPeer().isServerVerified, undefined);
 });
 
 test("createTls() looks names of clients up in the hosts file too", async (t) => {
@@ -122,7 +122,10 @@ test("createTls() makes certificates of its own once, as etcd makes them", async
   assert.equal(peer.publicKey.asymmetricKeyDetails?.namedCurve, "secp521r1");
   const days = (Date.parse(peer.validTo) - Date.parse(peer.validFrom)) / 86_400_000;
   assert.equal(days, 730);
-  assert.match(String(first.tls.peer!.context().key), /^-----BEGIN EC PRIVATE KEY-----/);
+  assert.match(
+    readFileSync(join(fixtures, "peer", "key.pem"), "utf8"),
+    /^-----BEGIN EC PRIVATE KEY-----/,
+  );
   const second = await make(dataDir, ...flags);
   assert.deepEqual(second.messages, ["starting with peer TLS", "starting with client TLS"]);
   assert.equal(String(second.tls.peer!.context().cert), pem);
@@ -181,15 +184,19 @@ test("createTls() refuses files that do not fit, in etcd's words", async (t) => 
     ],
     [
       "listener failed",
-      "tls: private key does not match public key",
+      `tls: private key does not match public key: ${keyFile} is not the key of the first certificate in ${directory}/member.pem`,
       [pair[0]!, `--key-file=${keyFile}`],
     ],
     [
       "listener failed",
-      "tls: failed to find any PEM data in certificate input",
+      `tls: failed to find any PEM data in certificate input in ${directory}/empty`,
       [`--cert-file=${directory}/empty`, pair[1]!],
     ],
-    ["listener failed", "x509: malformed certificate", [`--cert-file=${directory}/odd`, pair[1]!]],
+    [
+      "listener failed",
+      `x509: malformed certificate in ${directory}/odd`,
+      [`--cert-file=${directory}/odd`, pair[1]!],
+    ],
     [
       "listener failed",
       `no certificate in ${directory}/empty`,
@@ -219,22 +226,16 @@ test("createTls() refuses files that do not fit, in etcd's words", async (t) => 
 // Outgoing connections -------------------------------------------------------------------------
 
 /** One connection with the options of a dialler: `ok`, or the code of what went wrong. */
-function dial(port: number, options: ConnectionOptions, servername?: string): Promise<string> {
+function dial(port: number, settings: TlsSettings, serverName = ""): Promise<string> {
   return new Promise((resolve) => {
-    const socket: TLSSocket = connect({
-      host: "127.0.0.1",
-      port,
-      ...(servername === undefined ? {} : { servername }),
-      ...options,
+    const socket = connectTls({ host: "127.0.0.1", port }, { ...settings, serverName }, () => {
+      if (socket.alpnProtocol !== false) end("ALPN was offered");
+      else socket.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
     });
     const end = (outcome: string): void => {
       socket.destroy();
       resolve(outcome);
     };
-    socket.on("secureConnect", () => {
-      if (socket.alpnProtocol !== false) end("ALPN was offered");
-      else socket.write("GET / HTTP/1.1\r\nHost: x\r\n\r\n");
-    });
     socket.on("data", () => end("ok"));
     socket.on("error", (error: Error & { code?: string }) => end(error.code ?? error.message));
     socket.on("close", () => end("closed"));
@@ -252,7 +253,7 @@ test("dialPeer() shows the certificate and verifies the peer's, each time as fil
   });
   const { tls } = await make(directory, ...peer, `--peer-trusted-ca-file=${ca}`);
   assert.equal(await dial(site.port, tls.dialPeer()), "ok");
-  assert.equal(tls.dialPeer().secureContext, tls.dialPeer().secureContext);
+  assert.equal(tls.dialPeer(), tls.dialPeer());
   assert.equal(await dial(site.port, tls.dialPeer(), "elsewhere"), "ERR_TLS_CERT_ALTNAME_INVALID");
   writePair(directory, "member", await authority.issue({ commonName: "renewed" }));
   assert.equal(await dial(site.port, tls.dialPeer(), "localhost"), "ERR_TLS_CERT_ALTNAME_INVALID");
@@ -260,9 +261,9 @@ test("dialPeer() shows the certificate and verifies the peer's, each time as fil
   assert.equal(await dial(site.port, tls.dialPeer()), "ok");
   assert.deepEqual(site.served, ["member", "member"]);
   const stranger = await make(directory);
-  assert.equal(await dial(site.port, stranger.tls.dialPeer()), "SELF_SIGNED_CERT_IN_CHAIN");
+  assert.equal(await dial(site.port, stranger.tls.dialPeer()), "UNABLE_TO_VERIFY_LEAF_SIGNATURE");
   writeFileSync(join(directory, "member.key"), "");
-  assert.throws(() => tls.dialPeer(), { name: "TlsFileError" });
+  assert.throws(() => tls.dialPeer(), { name: "TlsInputError" });
 });
 
 test("dialPeer() shows the separate client pair", async (t) => {

@@ -1,15 +1,21 @@
 /**
- * From the TLS flags to what listeners and outgoing peer connections use. docs/spec/etcd-command.md
- * 6.4 and 8.5; docs/spec/peer-protocol.md 11.
+ * Turns the TLS flags into the settings of listeners and outgoing peer connections
+ * (docs/spec/etcd-command.md 6.4 and 8.5, docs/spec/peer-protocol.md 11).
  *
- * Everything that can be found wrong with files and names at the start is found here, before a
- * port is bound or data is written.
+ * Files and names are validated here, before a port is bound or data is written.
  */
 
 import { join } from "node:path";
-import type { ConnectionOptions, SecureVersion } from "node:tls";
+import type { SecureVersion } from "node:tls";
 import type { Clock, Timers } from "@kvorum/base";
 import { listedNamesOfAddress, namesBeyondHostsFile, queryNamesOfAddress } from "@kvorum/names";
+import {
+  chainLimitation,
+  TlsInputError,
+  type TlsProtocol,
+  type TlsSettings,
+  watchTlsFiles,
+} from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 import { chooseCipherSuites } from "../config/cipher-suites.ts";
 import type { ServerConfig, TlsFiles } from "../config/server-config.ts";
@@ -17,15 +23,15 @@ import { isSecureUrl, type ServerUrl } from "../config/server-url.ts";
 import type { NameResolver } from "./client-identity.ts";
 import { type PeerDomain, peerDialing } from "./peer-dialing.ts";
 import { selfSignedFiles } from "./self-signed.ts";
-import { type ProtocolChoice, ServerSide } from "./server-side.ts";
+import { ServerSide } from "./server-side.ts";
 
 export interface MemberTls {
-  /** For the https and unixs URLs of clients and metrics; null where there are none. */
+  /** For the https and unixs URLs of clients and metrics; null if there are none. */
   readonly client: ServerSide | null;
-  /** For the https URLs of peers; null where there are none. */
+  /** For the https URLs of peers; null if there are none. */
   readonly peer: ServerSide | null;
   /** Options for one new connection to a peer; throws while certificate files are unusable. */
-  readonly dialPeer: () => ConnectionOptions;
+  readonly dialPeer: () => TlsSettings;
 }
 
 /** The TLS settings cannot be used. */
@@ -44,7 +50,7 @@ export interface TlsPorts {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly resolver?: NameResolver;
-  /** Absent where the peers are not found by DNS. */
+  /** Absent unless the peers are discovered through DNS. */
   readonly peerDomain?: PeerDomain | null;
 }
 
@@ -94,9 +100,10 @@ export async function createTls(
   try {
     const peer = await resolveFiles("peer", config, logger, ports);
     const peerSide = await serve("peer", peer, config.listenPeerUrls);
-    // It dials whatever URLs the others have.
+    // Other members may have https URLs even if this one does not.
     checkFiles(peer.files);
     const dialPeer = peerDialing({ ...peer, protocol, domain: ports.peerDomain ?? null });
+    checkPeerChains(peer.files, ports.clock.wallMs());
     return { client: await clientSide(), peer: peerSide, dialPeer };
   } catch (error) {
     throw error instanceof TlsRefused ? error : new TlsRefused("failed to set up TLS", error);
@@ -118,7 +125,7 @@ interface Sided {
   readonly isSelfSigned: boolean;
 }
 
-/** The files of one side, its own certificate made where that is asked for. */
+/** Returns the files of one side, after generating a certificate if auto-TLS is enabled. */
 async function resolveFiles(
   name: "client" | "peer",
   config: TlsConfig,
@@ -175,6 +182,21 @@ function checkFiles(files: TlsFiles): void {
   }
 }
 
+/** @throws TlsInputError if other Kvorum members would reject a chain that Go members accept */
+function checkPeerChains(files: TlsFiles, nowMs: number): void {
+  const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile: caFile } = files;
+  const uses = [
+    { role: "server", certFile, keyFile },
+    { role: "client", certFile: clientCertFile || certFile, keyFile: clientKeyFile || keyFile },
+  ] as const;
+  for (const use of caFile === "" ? [] : uses) {
+    const { cert, ca } = watchTlsFiles({ ...use, caFile })();
+    if (cert === undefined || ca === undefined) continue;
+    const limitation = chainLimitation({ cert, ca }, { role: use.role, nowMs });
+    if (limitation !== null) throw new TlsInputError(`${use.certFile}: ${limitation}`);
+  }
+}
+
 function hasPair({ certFile, keyFile }: TlsFiles): boolean {
   return certFile !== "" || keyFile !== "";
 }
@@ -191,8 +213,8 @@ const versions = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const satisfies
   readonly [name: string]: SecureVersion;
 };
 
-/** @throws TlsRefused where TLS 1.2 is wanted and none of its suites is left */
-function toProtocol(config: TlsConfig, logger: Logger): ProtocolChoice {
+/** @throws TlsRefused if only TLS 1.2 is allowed and none of its cipher suites is available */
+function toProtocol(config: TlsConfig, logger: Logger): TlsProtocol {
   const { ciphers, missing, isTls13Only } = chooseCipherSuites(config.cipherSuites);
   for (const suite of missing) {
     logger.warn("a cipher suite is not available in this build; leaving it out", {

@@ -20,5 +20,3 @@ export const MIN_HANDSHAKE_COST_MS = 1;
 export const IDENTITY_TIMEOUT_MS = 10_000;
 /** Client certificates that wait for their names, or for the revocation list; more are refused. */
 export const MAX_PENDING_IDENTITIES = 256;
-/** A larger certificate, key, authority or revocation file is refused. */
-export const MAX_FILE_BYTES = 64 * 1024 * 1024;

@@ -1,7 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { chooseCipherSuites, isCipherSuite } from "../config/cipher-suites.ts";
-import { parseAlternativeNames } from "./alternative-names.ts";
 import { handshakeErrorText } from "./rejection.ts";
 
 test("chooseCipherSuites() offers Go's defaults when nothing is asked for", () => {
@@ -43,36 +42,15 @@ test("isCipherSuite() knows Go's names only", () => {
   assert.ok(!isCipherSuite("toString"));
 });
 
-test("parseAlternativeNames() reads what Node prints", () => {
-  assert.deepEqual(
-    parseAlternativeNames(
-      "DNS:a.example, IP Address:10.0.0.1, IP Address:0:0:0:0:0:0:0:1, URI:http://x/y, DNS:*.b",
-    ),
-    { dnsNames: ["a.example", "*.b"], ipAddresses: ["10.0.0.1", "0:0:0:0:0:0:0:1"] },
-  );
-  assert.deepEqual(parseAlternativeNames(undefined), { dnsNames: [], ipAddresses: [] });
-});
-
-test("parseAlternativeNames() takes a name with a comma as one name", () => {
-  assert.deepEqual(parseAlternativeNames('DNS:"a, DNS:b.example", DNS:c').dnsNames, [
-    "a, DNS:b.example",
-    "c",
-  ]);
-  assert.throws(() => parseAlternativeNames('DNS:a"b, DNS:c'));
-  assert.throws(() => parseAlternativeNames("no colon"));
-});
-
 test("handshakeErrorText() words failures as Go does", () => {
   const withCode = (code: string): Error => Object.assign(new Error("x"), { code });
   assert.equal(
-    handshakeErrorText(withCode("ERR_SSL_HTTP_REQUEST"), null),
+    handshakeErrorText(withCode("ERR_SSL_HTTP_REQUEST")),
     "tls: first record does not look like a TLS handshake",
   );
-  assert.equal(handshakeErrorText(withCode("ECONNRESET"), null), "EOF");
-  assert.equal(
-    handshakeErrorText(withCode("ECONNRESET"), "SELF_SIGNED_CERT_IN_CHAIN"),
-    "tls: failed to verify certificate: x509: certificate signed by unknown authority",
-  );
+  assert.equal(handshakeErrorText(withCode("ECONNRESET")), "EOF");
+  const alert = new Error("0A000412:ssl3_read_bytes:bad certificate:SSL alert number 42");
+  assert.equal(handshakeErrorText(alert), "remote error: tls: bad certificate");
   const unknown = Object.assign(withCode("ERR_SSL_ODD"), { reason: "odd thing" });
-  assert.equal(handshakeErrorText(unknown, null), "tls: odd thing");
+  assert.equal(handshakeErrorText(unknown), "tls: odd thing");
 });

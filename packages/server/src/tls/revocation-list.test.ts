@@ -1,15 +1,15 @@
 /** Revocation lists: as an authority signs them, as openssl does, long ones, random and damaged ones. */
 
 import assert from "node:assert/strict";
-import { X509Certificate } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { realTimers } from "@kvorum/base/testing";
+import { DerError, encodeDer, leafCertificate } from "@kvorum/net";
 import { checkRevocation } from "./client-identity.ts";
 import { RevocationList } from "./revocation-list.ts";
-import { canonicalSerial, MalformedList, revokedSerials } from "./revoked-serials.ts";
+import { revokedSerials } from "./revoked-serials.ts";
 import { Authority } from "./testing/authority.ts";
 import { temporaryDirectory } from "./testing/tls-site.ts";
 
@@ -22,21 +22,21 @@ test("RevocationList reads both formats, again when the file changes", async (t)
   ];
   const list = new RevocationList(path, realTimers);
   assert.throws(() => list.serials(), { message: `open ${path}: no such file or directory` });
-  const serial = new X509Certificate(bad.cert).serialNumber;
+  const certificate = leafCertificate(bad.cert);
   for (const format of ["der", "pem"] as const) {
     writeFileSync(path, await authority.revoke([bad], format));
     const revoked = await list.serials();
     assert.equal(list.serials(), revoked);
-    assert.throws(() => checkRevocation(["0a", serial], revoked), {
-      message: `transport: certificate serial ${serial.toLowerCase()} revoked`,
+    assert.throws(() => checkRevocation([{ serialNumber: 10n }, certificate], revoked), {
+      message: `transport: certificate serial ${bad.serialNumber} revoked`,
     });
-    checkRevocation([new X509Certificate(good.cert).serialNumber], revoked);
+    checkRevocation([leafCertificate(good.cert)], revoked);
   }
   writeFileSync(path, await authority.revoke([], "der"));
-  checkRevocation([serial], await list.serials());
+  checkRevocation([certificate], await list.serials());
   writeFileSync(path, "nonsense");
   await assert.rejects(async () => list.serials(), {
-    name: "TlsFileError",
+    name: "TlsInputError",
     message: `x509: malformed crl in ${path}: neither DER nor PEM of a list`,
   });
 });
@@ -46,7 +46,7 @@ test("revokedSerials() reads a long list in many slices", () => {
   const entries = serials.map((serial) => entry(serial, true));
   for (const file of [listOf(entries), pem(listOf(entries))]) {
     const { result, slices } = run(file);
-    assert.deepEqual(result, serials);
+    assert.deepEqual(result, serials.map(toBigInt));
     assert.ok(slices >= 20, `${slices} slices`);
   }
 });
@@ -62,7 +62,7 @@ test("revokedSerials() gives what was written, and says of damaged bytes that th
       hasNextUpdate: random.chance(1, 2),
       hasExtensions: random.chance(1, 2),
     });
-    const expected = [...new Set(serials.map(canonicalSerial))];
+    const expected = [...new Set(serials.map(toBigInt))];
     const where = `seed ${seed} round ${round}`;
     assert.deepEqual(run(der).result, expected, where);
     assert.deepEqual(run(pem(der, 1 + random.below(80))).result, expected, where);
@@ -73,16 +73,20 @@ test("revokedSerials() gives what was written, and says of damaged bytes that th
     try {
       run(damaged);
     } catch (error) {
-      assert.ok(error instanceof MalformedList, `${where}: ${String(error)}`);
+      assert.ok(error instanceof DerError, `${where}: ${String(error)}`);
     }
   }
 });
 
-test("revokedSerials() names a negative number as certificates do", () => {
-  assert.deepEqual(run(listOf([entry("fb", false)])).result, ["-05"]);
+test("revokedSerials() returns the absolute value of a negative number", () => {
+  assert.deepEqual(run(listOf([entry("fb", false)])).result, [5n]);
 });
 
-function run(file: Buffer): { result: readonly string[]; slices: number } {
+function toBigInt(hex: string): bigint {
+  return BigInt(`0x${hex}`);
+}
+
+function run(file: Buffer): { result: readonly bigint[]; slices: number } {
   const job = revokedSerials(file);
   for (let slices = 0; ; slices++) {
     const step = job.next();
@@ -92,41 +96,33 @@ function run(file: Buffer): { result: readonly string[]; slices: number } {
 
 // DER, as RFC 5280 has it ---------------------------------------------------------------------
 
-function element(tag: number, ...content: readonly Uint8Array[]): Buffer {
-  const body = Buffer.concat(content);
-  if (body.length < 0x80) return Buffer.concat([Buffer.from([tag, body.length]), body]);
-  const length = Buffer.alloc(4);
-  length.writeUInt32BE(body.length);
-  return Buffer.concat([Buffer.from([tag, 0x84]), length, body]);
-}
-
-const time = element(0x17, Buffer.from("260101000000Z"));
-const algorithm = element(0x30, element(0x06, Buffer.from([0x2a, 0x86, 0x48])));
-const reason = element(0x30, element(0x30, element(0x06, Buffer.from([0x55, 0x1d, 0x15]))));
+const time = encodeDer(0x17, Buffer.from("260101000000Z"));
+const algorithm = encodeDer(0x30, encodeDer(0x06, Buffer.from([0x2a, 0x86, 0x48])));
+const reason = encodeDer(0x30, encodeDer(0x30, encodeDer(0x06, Buffer.from([0x55, 0x1d, 0x15]))));
 
 function entry(serial: string, hasReason: boolean): Buffer {
-  const number = element(
+  const number = encodeDer(
     0x02,
     Buffer.from(serial.padStart(serial.length + (serial.length % 2), "0"), "hex"),
   );
-  return element(0x30, number, time, ...(hasReason ? [reason] : []));
+  return encodeDer(0x30, number, time, ...(hasReason ? [reason] : []));
 }
 
 function listOf(
   entries: readonly Buffer[],
   has = { hasVersion: true, hasNextUpdate: true, hasExtensions: true },
 ): Buffer {
-  const content = element(
+  const content = encodeDer(
     0x30,
-    ...(has.hasVersion ? [element(0x02, Buffer.from([1]))] : []),
+    ...(has.hasVersion ? [encodeDer(0x02, Buffer.from([1]))] : []),
     algorithm,
-    element(0x30),
+    encodeDer(0x30),
     time,
     ...(has.hasNextUpdate ? [time] : []),
-    ...(entries.length === 0 ? [] : [element(0x30, ...entries)]),
-    ...(has.hasExtensions ? [element(0xa0, element(0x30))] : []),
+    ...(entries.length === 0 ? [] : [encodeDer(0x30, ...entries)]),
+    ...(has.hasExtensions ? [encodeDer(0xa0, encodeDer(0x30))] : []),
   );
-  return element(0x30, content, algorithm, element(0x03, Buffer.alloc(65)));
+  return encodeDer(0x30, content, algorithm, encodeDer(0x03, Buffer.alloc(65)));
 }
 
 function pem(der: Buffer, width = 64): Buffer {
@@ -136,6 +132,8 @@ function pem(der: Buffer, width = 64): Buffer {
 
 /** One to twenty bytes; DER puts a zero before a high first bit. */
 function positive(random: SeededRandom): string {
-  const text = Buffer.from(random.bytes(1 + random.below(20))).toString("hex");
+  const text = Buffer.from(random.bytes(1 + random.below(20)))
+    .toString("hex")
+    .replace(/^(00)+(?=.)/, "");
   return text >= "8" ? `00${text}` : text;
 }

@@ -5,27 +5,29 @@
  */
 
 import type { Timers } from "@kvorum/base";
+import { TlsInputError, watchFile } from "@kvorum/net";
 import { revokedSerials, type SerialNumbers } from "./revoked-serials.ts";
-import { TlsFileError, WatchedFile } from "./watched-file.ts";
 
 export class RevocationList {
-  readonly #file: WatchedFile;
+  readonly #path: string;
+  readonly #readFile: () => Buffer;
   readonly #timers: Timers;
   #bytes: Buffer | null = null;
   #serials: SerialNumbers | Promise<SerialNumbers> = [];
 
   /** The file itself is read when it is asked for. */
   constructor(path: string, timers: Timers) {
-    this.#file = new WatchedFile(path);
+    this.#path = path;
+    this.#readFile = watchFile(path);
     this.#timers = timers;
   }
 
   /**
-   * The revoked numbers as of now; a promise while the file is being read after a change. Rejects with a TlsFileError where it is no CRL.
-   * @throws TlsFileError where the file cannot be read
+   * The revoked numbers as of now; a promise while the file is being read after a change. Rejects with a TlsInputError where it is no CRL.
+   * @throws TlsInputError where the file cannot be read
    */
   serials(): SerialNumbers | Promise<SerialNumbers> {
-    const bytes = this.#file.read();
+    const bytes = this.#readFile();
     if (bytes !== this.#bytes) {
       const reading = this.#read(bytes);
       this.#bytes = bytes;
@@ -53,7 +55,7 @@ export class RevocationList {
       }
     } catch (cause) {
       const reason = cause instanceof Error ? cause.message : String(cause);
-      throw new TlsFileError(`x509: malformed crl in ${this.#file.path}: ${reason}`, { cause });
+      throw new TlsInputError(`x509: malformed crl in ${this.#path}: ${reason}`, { cause });
     }
   }
 }

@@ -1,41 +1,49 @@
 /**
- * One side of a member that serves TLS, clients or peers: what its handshakes use, and which
- * clients it lets in. docs/spec/peer-protocol.md 11.
+ * The TLS state that a member's client listeners, or its peer listeners, share
+ * (docs/spec/peer-protocol.md 11).
  *
- * Certificate, key, trusted authorities and revocation list are read again when their files change.
- * Sessions are never resumed, so that each connection passes every check.
+ * The certificate, key, CA file and CRL are reloaded when they change. Sessions are never resumed,
+ * so every connection passes every check.
  */
 
-import { constants, X509Certificate } from "node:crypto";
-import type { SecureContextOptions, SecureVersion } from "node:tls";
+import { constants } from "node:crypto";
+import { createSecureContext, type SecureContextOptions, type TLSSocket } from "node:tls";
 import type { Clock, Timers } from "@kvorum/base";
-import { isSignedByNamesake } from "@kvorum/base/system";
+import {
+  type Chain,
+  memoizeLast,
+  peerChain,
+  pemCertificates,
+  secureContextOptions,
+  servingLimitation,
+  systemCas,
+  type TlsCredentials,
+  TlsInputError,
+  type TlsProtocol,
+  TrustStore,
+  verifyChain,
+  watchTlsFiles,
+  withTlsPrefix,
+} from "@kvorum/net";
 import type { Logger } from "@kvorum/telemetry";
 import type { TlsFiles } from "../config/server-config.ts";
-import { type Authorities, openAuthorities } from "./authorities.ts";
-import type { IdentityRules, NameResolver } from "./client-identity.ts";
+import { IdentityRefused, type IdentityRules, type NameResolver } from "./client-identity.ts";
 import { ConnectionStarts } from "./connection-starts.ts";
-import { type KeyPair, KeyPairFiles } from "./key-pair.ts";
 import { MIN_HANDSHAKE_COST_MS } from "./limits.ts";
+import { NO_CERTIFICATE } from "./rejection.ts";
 import { RevocationList } from "./revocation-list.ts";
 import { UnfinishedHandshakes } from "./unfinished-handshakes.ts";
-
-export interface ProtocolChoice {
-  readonly ciphers: string;
-  readonly minVersion: SecureVersion;
-  readonly maxVersion: SecureVersion;
-}
 
 export interface ServerSideOptions {
   /** In log lines: `rejected connection on client endpoint`. */
   readonly name: "client" | "peer";
   readonly files: TlsFiles;
-  readonly protocol: ProtocolChoice;
+  readonly protocol: TlsProtocol;
   readonly logger: Logger;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly resolver: NameResolver;
-  /** For tests, which do not open a thousand connections. */
+  /** Lower limits for tests. */
   readonly handshakeLimits?: { readonly maxPerAddress: number };
 }
 
@@ -45,25 +53,13 @@ export class ServerSide {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly resolver: NameResolver;
-  /** A client has to show a certificate that the authorities vouch for. */
+  /** Clients must present a certificate that a trusted CA has signed. */
   readonly requiresCertificate: boolean;
   readonly identity: IdentityRules;
-  /** Of all listeners of this side. */
+  /** Shared by all listeners of this side. */
   readonly handshakes: UnfinishedHandshakes;
   readonly starts: ConnectionStarts;
-  readonly #pairFiles: KeyPairFiles;
-  readonly #protocol: ProtocolChoice;
-  /** Null: no certificate is asked for. */
-  readonly #authorities: Authorities | null;
-  /**
-   * Clients may have certificates with the name of their authority, so that OpenSSL must not have the
-   * last word. It has it until our own certificate or a client's gives reason, because clients without
-   * any certificate then get no alert, only the end of their connection.
-   */
-  hasNamesakes = false;
-  #pair: KeyPair | null = null;
-  #trusted: readonly string[] | null = null;
-  #context: SecureContextOptions | null = null;
+  readonly #load: () => Loaded;
 
   private constructor(options: ServerSideOptions, revoked: RevocationList | null) {
     const { files } = options;
@@ -81,12 +77,12 @@ export class ServerSide {
       skipsAddress: files.skipClientSanVerification,
       revoked,
     };
-    this.#protocol = options.protocol;
-    this.#pairFiles = new KeyPairFiles(files);
-    this.#authorities = this.requiresCertificate ? openAuthorities(files.trustedCaFile) : null;
+    const read = watchTlsFiles({ ...files, caFile: files.trustedCaFile });
+    const load = memoizeLast((credentials: TlsCredentials) => prepare(credentials, options));
+    this.#load = () => load(read());
   }
 
-  /** @throws TlsFileError for a file that cannot be used as it is now */
+  /** @throws TlsInputError if a file is unusable */
   static async open(options: ServerSideOptions): Promise<ServerSide> {
     const { crlFile } = options.files;
     const revoked = crlFile === "" ? null : new RevocationList(crlFile, options.timers);
@@ -96,33 +92,52 @@ export class ServerSide {
   }
 
   /**
-   * For a handshake that begins now; the same object until a file changes.
-   * @throws TlsFileError while a file cannot be used
+   * The options for a handshake that starts now; the same object until a file changes.
+   * @throws TlsInputError while a file is unusable
    */
   context(): SecureContextOptions {
-    const pair = this.#pairFiles.read();
-    const trusted = this.#authorities?.read() ?? null;
-    if (this.#context === null || pair !== this.#pair || trusted !== this.#trusted) {
-      if (isNamesake(pair)) this.hasNamesakes = true;
-      this.#pair = pair;
-      this.#trusted = trusted;
-      this.#context = {
-        ...pair,
-        ...this.#protocol,
-        ...(trusted === null ? {} : { ca: [...trusted] }),
-        secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
-      };
-    }
-    return this.#context;
+    return this.#load().context;
   }
 
-  /** For a certificate that OpenSSL takes for self-signed: an authority has signed it after all. */
-  vouchesFor(client: X509Certificate): boolean {
-    return isSignedByNamesake(client, this.#trusted ?? [], "client", this.clock.wallMs());
+  /**
+   * Verifies the client's chain against the current CAs, and returns it.
+   * @throws CertificateError, IdentityRefused, TlsInputError
+   */
+  verifyClient(socket: TLSSocket): Chain {
+    return withTlsPrefix(() => {
+      const chain = peerChain(socket.getPeerCertificate(true));
+      if (chain === null) throw new IdentityRefused(NO_CERTIFICATE);
+      const { trusted } = this.#load();
+      verifyChain(chain, { trusted, role: "client", nowMs: this.clock.wallMs() });
+      return chain;
+    });
   }
 }
 
-function isNamesake({ cert }: KeyPair): boolean {
-  const own = new X509Certificate(cert);
-  return own.subject === own.issuer && !own.verify(own.publicKey);
+interface Loaded {
+  readonly context: SecureContextOptions;
+  readonly trusted: TrustStore;
+}
+
+function prepare(credentials: TlsCredentials, { files, protocol }: ServerSideOptions): Loaded {
+  const { cert, ca } = credentials;
+  if (cert === undefined) {
+    throw new TlsInputError("KeyFile and CertFile must both be present[key: , cert: ]");
+  }
+  const limitation = servingLimitation(cert, protocol);
+  if (limitation !== null) throw new TlsInputError(`${files.certFile}: ${limitation}`);
+  const bundle = ca ?? (files.clientCertAuth ? systemCas(process.env) : "");
+  const trusted = new TrustStore(pemCertificates(bundle));
+  // As in Go, the certificate request does not list the system's CAs.
+  const accepted = ca === undefined ? {} : { acceptedCas: trusted };
+  const context = {
+    ...secureContextOptions({ ...credentials, ...accepted, protocol }),
+    secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
+  };
+  try {
+    createSecureContext(context);
+  } catch (cause) {
+    throw new TlsInputError(`${files.certFile}: ${(cause as Error).message}`, { cause });
+  }
+  return { context, trusted };
 }

@@ -150,7 +150,8 @@ test("client certificates that nobody vouches for, or of no use, are refused", a
     const before = site.lines.length;
     assert.doesNotMatch((await visit(site.port, { cert, key })).answer, ok);
     await until(() => site.lines.length > before);
-    assert.equal(site.lines.at(-1)!.error, `tls: failed to verify certificate: ${text}`);
+    const error = site.lines.at(-1)!.error!.replace(/: current time \S+ is after \S+$/, "");
+    assert.equal(error, `tls: failed to verify certificate: ${text}`);
   }
   assert.deepEqual(site.served, []);
 });
@@ -231,7 +232,10 @@ test("a replaced certificate is used by the next handshake", async (t) => {
   writeFileSync(pair.keyFile, third.key);
   assert.doesNotMatch((await visit(site.port)).answer, ok);
   await until(() => site.lines.length === 1);
-  assert.equal(site.lines[0]!.error, "tls: private key does not match public key");
+  assert.equal(
+    site.lines[0]!.error,
+    `tls: private key does not match public key: ${pair.keyFile} is not the key of the first certificate in ${pair.certFile}`,
+  );
   writeFileSync(pair.certFile, third.cert);
   assert.match((await visit(site.port)).answer, ok);
   assert.ok(readFileSync(pair.certFile, "utf8") === third.cert);

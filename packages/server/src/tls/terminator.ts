@@ -1,49 +1,54 @@
 /**
- * Turns accepted connections into connections under TLS: handshake, check of the client's
- * identity, then hand-over. docs/spec/peer-protocol.md 11; docs/spec/reliability.md 8.
+ * Terminates TLS on accepted connections: runs the handshake, checks the client's identity, and
+ * hands the connection over (docs/spec/peer-protocol.md 11, docs/spec/reliability.md 8).
  *
- * A refused connection is closed and logged once with the reason. A handshake and the check that
- * follows have a deadline each; slow ones make room when there are too many. Every socket has an
- * error handler for as long as it lives.
+ * A rejected connection is closed and logged once, with the reason. The handshake and the identity
+ * check each have a timeout, and the slowest handshake is evicted when there are too many. Every
+ * socket has an error handler for its whole lifetime.
  */
 
-import type { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from "node:tls";
 import type { TimerHandle } from "@kvorum/base";
 import { rawSocketOf } from "@kvorum/base/node-internals";
-import { TAKEN_FOR_SELF_SIGNED } from "@kvorum/base/system";
+import {
+  type Certificate,
+  type Chain,
+  fatalAlertRecord,
+  formatIp,
+  serverTrafficSecret,
+} from "@kvorum/net";
 import {
   checkAddressByName,
   checkAllowedNames,
   checkRevocation,
   fitsAddress,
   IdentityRefused,
-  type PresentedCertificate,
   plainAddress,
-  presented,
 } from "./client-identity.ts";
 import { HANDSHAKE_TIMEOUT_MS, IDENTITY_TIMEOUT_MS, MAX_PENDING_IDENTITIES } from "./limits.ts";
-import { handshakeErrorText, unverifiedText } from "./rejection.ts";
+import { alertFor, handshakeErrorText } from "./rejection.ts";
 import type { ServerSide } from "./server-side.ts";
 
 export interface TerminatorOptions {
   readonly side: ServerSide;
-  /** Offered by ALPN, the preferred first. A client without ALPN is served as well. */
+  /** ALPN protocols in order of preference. Clients without ALPN are served too. */
   readonly protocols: readonly string[];
-  /** Gets the connections that passed every check. */
+  /** Receives the connections that passed every check. */
   readonly onSecure: (socket: TLSSocket) => void;
 }
 
-/** What is known about a connection before its handshake has ended. */
+/** The state of a connection until its handshake finishes. */
 interface Handshake {
   readonly raw: Socket;
   readonly remoteAddress: string;
   readonly remotePort: number | undefined;
-  /** Runs while the client is awaited, and not while it waits for us. */
+  /** Runs while waiting for the client, but not while the handshake is queued. */
   timer: TimerHandle;
-  /** Why we ended it, where we did. */
+  /** Why this side closed the connection, if it did. */
   reason: string | null;
+  /** For encrypting an alert; null before the TLS 1.3 key exchange. */
+  trafficSecret: Buffer | null;
 }
 
 export class TlsTerminator {
@@ -51,8 +56,6 @@ export class TlsTerminator {
   readonly #pending = new Map<Socket, Handshake>();
   readonly #identities = new Set<TLSSocket>();
   #server: Server | null = null;
-  /** Whether it leaves refusing to us. */
-  #isLenient = false;
   #context: SecureContextOptions | null = null;
   #isClosed = false;
 
@@ -60,7 +63,7 @@ export class TlsTerminator {
     this.#options = options;
   }
 
-  /** Takes over a connected socket; what was read of it is back in its buffer. */
+  /** Takes over a connected socket. Bytes that were already read must be back in its buffer. */
   accept(raw: Socket): void {
     const { side } = this.#options;
     raw.on("error", ignoreError);
@@ -74,6 +77,7 @@ export class TlsTerminator {
       remoteAddress,
       remotePort,
       reason: null,
+      trafficSecret: null,
       timer: this.#limitTime(() => handshake),
     };
     raw.on("error", (error) => {
@@ -81,7 +85,7 @@ export class TlsTerminator {
     });
     this.#pending.set(raw, handshake);
     side.handshakes.add(raw, side.clock.monotonicMs());
-    // Node says what happened after the close of the connection below; where it does not, we do.
+    // Node usually reports the cause after this event. If it has not done so by then, log EOF.
     raw.once("close", () => {
       side.timers.soon(() => {
         if (this.#finish(raw) !== null) this.#log(handshake, "", handshake.reason ?? "EOF", null);
@@ -96,11 +100,11 @@ export class TlsTerminator {
     const { side } = this.#options;
     const { raw } = handshake;
     if (raw.readableLength === 0) {
-      // It has ended without a word.
+      // The client closed the connection without sending anything.
       raw.destroy();
       return;
     }
-    // While it waits for us it is not a slow one.
+    // Time in the queue does not count against the client.
     side.handshakes.delete(raw);
     handshake.timer.cancel();
     side.starts.run(() => {
@@ -125,13 +129,13 @@ export class TlsTerminator {
     try {
       this.#currentServer().emit("connection", raw);
     } catch (error) {
-      // Files that do not fit together at this moment: this connection only.
+      // The files are unusable, perhaps halfway through a renewal. Only this connection fails.
       handshake.reason = messageOf(error);
       raw.destroy();
     }
   }
 
-  /** Cuts what is not handed over yet. */
+  /** Closes the connections that have not been handed over. */
   close(): void {
     this.#isClosed = true;
     for (const { raw } of [...this.#pending.values()]) {
@@ -144,18 +148,21 @@ export class TlsTerminator {
   #currentServer(): Server {
     const { side, protocols } = this.#options;
     const context = side.context();
-    if (this.#server === null || this.#isLenient !== side.hasNamesakes) {
-      this.#isLenient = side.hasNamesakes;
+    if (this.#server === null) {
       this.#server = createServer({
         ...context,
         ALPNProtocols: [...protocols],
         requestCert: side.requiresCertificate,
-        rejectUnauthorized: !this.#isLenient,
-        // Node's own limit is about silence; the deadline is ours.
+        // `#secured` verifies the certificate, with Go's rules instead of OpenSSL's.
+        rejectUnauthorized: false,
+        // This is only an idle timeout. `#limitTime` enforces the deadline.
         handshakeTimeout: 2 * HANDSHAKE_TIMEOUT_MS,
       });
       this.#server.on("tlsClientError", (error, socket) => this.#failed(error, socket));
       this.#server.on("secureConnection", (socket) => this.#secured(socket));
+      if (side.requiresCertificate) {
+        this.#server.on("keylog", (line, socket) => this.#keepTrafficSecret(line, socket));
+      }
     } else if (context !== this.#context) {
       this.#server.setSecureContext(context);
     }
@@ -163,7 +170,7 @@ export class TlsTerminator {
     return this.#server;
   }
 
-  /** The handshake's data, once. */
+  /** Removes and returns a pending handshake; null if it was already removed. */
   #finish(raw: Socket | null): Handshake | null {
     const handshake = raw === null ? undefined : this.#pending.get(raw);
     if (handshake === undefined) return null;
@@ -177,122 +184,103 @@ export class TlsTerminator {
     const handshake = this.#finish(rawSocketOf(socket));
     socket.destroy();
     if (handshake === null) return;
-    const verifyCode = codeOf(socket.authorizationError);
-    if (verifyCode === TAKEN_FOR_SELF_SIGNED) this.#options.side.hasNamesakes = true;
-    const text = handshake.reason ?? handshakeErrorText(error, verifyCode);
-    this.#log(handshake, serverNameOf(socket), text, null);
+    this.#log(handshake, serverNameOf(socket), handshake.reason ?? handshakeErrorText(error), null);
+  }
+
+  #keepTrafficSecret(line: Buffer, socket: TLSSocket): void {
+    const raw = rawSocketOf(socket);
+    const handshake = raw === null ? undefined : this.#pending.get(raw);
+    if (handshake !== undefined) handshake.trafficSecret ??= serverTrafficSecret(line);
   }
 
   #secured(socket: TLSSocket): void {
+    const { side, onSecure } = this.#options;
     socket.on("error", ignoreError);
     const handshake = this.#finish(rawSocketOf(socket));
     if (handshake === null) {
-      // Ended meanwhile, or unknown: never served unchecked.
+      // It timed out or is unknown, and must not be served unchecked.
       socket.destroy();
       return;
     }
     this.#watchForRejection(socket, handshake);
-    const refuse = (error: unknown, client: PresentedCertificate | null): void => {
-      handshake.reason = messageOf(error);
-      this.#log(handshake, serverNameOf(socket), handshake.reason, client);
-      socket.destroy();
-    };
-    if (!this.#options.side.requiresCertificate) {
-      this.#options.onSecure(socket);
+    if (!side.requiresCertificate) {
+      onSecure(socket);
       return;
     }
-    let client: PresentedCertificate | null = null;
+    let chain: Chain | null = null;
+    const reject = (error: unknown): void => {
+      handshake.reason = messageOf(error);
+      this.#log(handshake, serverNameOf(socket), handshake.reason, chain?.[0] ?? null);
+      socket.destroy();
+    };
     try {
-      client = presented(this.#verified(socket));
-      if (this.#isKnown(client, handshake)) {
-        this.#options.onSecure(socket);
+      chain = side.verifyClient(socket);
+      checkAllowedNames(chain[0], side.identity);
+      // The HTTP and gRPC servers read the common name only from an authorized socket.
+      socket.authorized = true;
+      if (this.#passesWithoutWaiting(chain, handshake)) {
+        onSecure(socket);
         return;
       }
     } catch (error) {
-      refuse(error, client);
+      const alert = alertFor(error, socket.getProtocol());
+      const record = fatalAlertRecord(socket, alert, handshake.trafficSecret);
+      if (record !== null) handshake.raw.write(record);
+      reject(error);
       return;
     }
-    this.#checkLater(client, socket, handshake).then(
-      () => {
-        if (!socket.destroyed) this.#options.onSecure(socket);
-      },
-      (error: unknown) => refuse(error, client),
-    );
-  }
-
-  /** @throws IdentityRefused */
-  #verified(socket: TLSSocket): X509Certificate {
-    const leaf = socket.getPeerX509Certificate();
-    if (leaf === undefined) {
-      throw new IdentityRefused("tls: client didn't provide a certificate");
-    }
-    if (socket.authorized) return leaf;
-    const code = codeOf(socket.authorizationError) ?? "not verified";
-    if (code !== TAKEN_FOR_SELF_SIGNED || !this.#options.side.vouchesFor(leaf)) {
-      throw new IdentityRefused(unverifiedText(code));
-    }
-    // Whoever looks for the client's name asks for this first.
-    socket.authorized = true;
-    return leaf;
+    this.#checkLater(chain, socket, handshake).then(() => {
+      if (!socket.destroyed) onSecure(socket);
+    }, reject);
   }
 
   /**
-   * Whoever does not trust our certificate may leave without an alert, after a handshake that was
-   * complete on this side. A peer that is content always says something.
+   * A peer that rejects this member's certificate may disconnect without an alert, after the
+   * handshake has finished on this side. A peer that accepts it always sends a request.
    */
   #watchForRejection(socket: TLSSocket, handshake: Handshake): void {
-    // With a protocol agreed on, it is no member.
+    // Members do not use ALPN.
     if (this.#options.side.name !== "peer" || socket.alpnProtocol !== false) return;
     socket.once("close", () => {
-      // Node's HTTP server may read past the stream; this counts what came out of TLS all the same.
+      // `bytesRead` is accurate even though Node's HTTP server bypasses the stream.
       if (socket.bytesRead > 0 || handshake.reason !== null || this.#isClosed) return;
-      this.#log(handshake, serverNameOf(socket), LEFT_WITHOUT_WORD, null);
+      this.#log(handshake, serverNameOf(socket), SILENT_DISCONNECT, null);
     });
   }
 
   /**
-   * False: names have to be looked up first, or a list to be read.
-   * @throws IdentityRefused, TlsFileError
+   * Checks the address and the CRL. Returns false if that needs a lookup or a CRL reload first.
+   * @throws IdentityRefused, TlsInputError
    */
-  #isKnown(client: PresentedCertificate, handshake: Handshake): boolean {
+  #passesWithoutWaiting(chain: Chain, handshake: Handshake): boolean {
     const { identity } = this.#options.side;
-    checkAllowedNames(client, identity);
-    if (!this.#isFit(client, handshake)) return false;
+    if (!this.#fitsWithoutLookup(chain[0], handshake)) return false;
     if (identity.revoked === null) return true;
     const revoked = identity.revoked.serials();
     if (revoked instanceof Promise) return false;
-    checkRevocation(serialsOf(client.leaf), revoked);
+    checkRevocation(chain, revoked);
     return true;
   }
 
-  /** Without a lookup. @throws IdentityRefused where none could help */
-  #isFit(client: PresentedCertificate, { remoteAddress }: Handshake): boolean {
+  /** @throws IdentityRefused if no lookup could make the address match */
+  #fitsWithoutLookup(leaf: Certificate, { remoteAddress }: Handshake): boolean {
     return (
       this.#options.side.identity.skipsAddress ||
       remoteAddress === "" ||
-      fitsAddress(client, plainAddress(remoteAddress)) === true
+      fitsAddress(leaf, plainAddress(remoteAddress)) === true
     );
   }
 
-  /** What takes time: the address by its names, then the revocation list. */
-  async #checkSlowly(
-    client: PresentedCertificate,
-    handshake: Handshake,
-    signal: AbortSignal,
-  ): Promise<void> {
+  /** Checks the address by its DNS names, then the CRL. */
+  async #checkSlowly(chain: Chain, handshake: Handshake, signal: AbortSignal): Promise<void> {
     const { identity, resolver } = this.#options.side;
-    if (!this.#isFit(client, handshake)) {
-      await checkAddressByName(client, plainAddress(handshake.remoteAddress), resolver, signal);
+    if (!this.#fitsWithoutLookup(chain[0], handshake)) {
+      await checkAddressByName(chain[0], plainAddress(handshake.remoteAddress), resolver, signal);
     }
-    if (identity.revoked === null) return;
-    checkRevocation(serialsOf(client.leaf), await identity.revoked.serials());
+    if (identity.revoked !== null) checkRevocation(chain, await identity.revoked.serials());
   }
 
-  async #checkLater(
-    client: PresentedCertificate,
-    socket: TLSSocket,
-    handshake: Handshake,
-  ): Promise<void> {
+  async #checkLater(chain: Chain, socket: TLSSocket, handshake: Handshake): Promise<void> {
     const { timers } = this.#options.side;
     if (this.#identities.size >= MAX_PENDING_IDENTITIES) {
       throw new IdentityRefused("too many client certificates wait to be checked");
@@ -306,7 +294,7 @@ export class TlsTerminator {
     });
     const over = new AbortController();
     try {
-      await Promise.race([this.#checkSlowly(client, handshake, over.signal), late]);
+      await Promise.race([this.#checkSlowly(chain, handshake, over.signal), late]);
     } finally {
       (timer as TimerHandle | null)?.cancel();
       over.abort();
@@ -318,54 +306,40 @@ export class TlsTerminator {
     { raw, remoteAddress, remotePort }: Handshake,
     serverName: string,
     reason: string,
-    client: PresentedCertificate | null,
+    client: Certificate | null,
   ): void {
     const { side } = this.#options;
-    // A peer that stops, or has waited long enough, may leave before it has seen our certificate.
+    // A peer that stops or times out may disconnect before it has seen this member's certificate.
     const hasSeenUs = raw.bytesWritten > 0;
     const error =
-      reason === "EOF" && side.name === "peer" && hasSeenUs ? LEFT_WITHOUT_WORD : reason;
+      reason === "EOF" && side.name === "peer" && hasSeenUs ? SILENT_DISCONNECT : reason;
     const host = remoteAddress.includes(":") ? `[${remoteAddress}]` : remoteAddress;
-    // Whoever just looks whether the port is open leaves like that.
+    // TCP health checks end with a plain EOF.
     const level = error === "EOF" ? "debug" : "warn";
     side.logger[level](`rejected connection on ${side.name} endpoint`, {
       "remote-addr": remotePort === undefined ? host : `${host}:${remotePort}`,
       "server-name": serverName,
       ...(client === null
         ? {}
-        : { "ip-addresses": client.names.ipAddresses, "dns-names": client.names.dnsNames }),
+        : {
+            "ip-addresses": client.extensions.alternativeNames.ipAddresses.map(formatIp),
+            "dns-names": client.extensions.alternativeNames.dnsNames,
+            "common-name": client.commonName,
+          }),
       error,
     });
   }
 }
 
-/** Why a slow handshake ends that has to make room. */
+/** The reason for evicting a slow handshake. */
 class TooManyHandshakes extends Error {
   constructor() {
     super("too many unfinished handshakes");
   }
 }
 
-/** Serial numbers of the certificate and of those that vouch for it. */
-function serialsOf(leaf: X509Certificate): string[] {
-  const serials: string[] = [];
-  let current: X509Certificate | undefined = leaf;
-  // A root is its own issuer; the chain was verified, so it is short.
-  while (current !== undefined && serials.length < MAX_CHAIN_LENGTH) {
-    serials.push(current.serialNumber);
-    current = current.issuerCertificate;
-  }
-  return serials;
-}
-
-const MAX_CHAIN_LENGTH = 32;
-const LEFT_WITHOUT_WORD =
+const SILENT_DISCONNECT =
   "EOF in the handshake: the peer has stopped, or may not trust the certificate of this member";
-
-/** Typed as an Error by Node, and yet a code. */
-function codeOf(authorizationError: unknown): string | null {
-  return typeof authorizationError === "string" ? authorizationError : null;
-}
 
 function serverNameOf(socket: TLSSocket): string {
   const { servername } = socket as TLSSocket & { readonly servername?: string | false | null };
@@ -377,5 +351,5 @@ function messageOf(error: unknown): string {
 }
 
 function ignoreError(): void {
-  // The close event that follows says all that matters.
+  // The close event that follows is handled instead.
 }

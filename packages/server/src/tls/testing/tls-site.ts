@@ -9,12 +9,13 @@ import type { TestContext } from "node:test";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { FakeTime } from "@kvorum/base/testing";
 import { GrpcRoutes, Http2Server } from "@kvorum/http2";
+import type { TlsProtocol } from "@kvorum/net";
 import { Logger } from "@kvorum/telemetry";
 import { chooseCipherSuites } from "../../config/cipher-suites.ts";
 import type { TlsFiles } from "../../config/server-config.ts";
 import { ClientListener } from "../../listeners/client-listener.ts";
 import type { NameResolver } from "../client-identity.ts";
-import { type ProtocolChoice, ServerSide } from "../server-side.ts";
+import { ServerSide } from "../server-side.ts";
 import type { Issued } from "./authority.ts";
 
 /** Of a test's site. */
@@ -34,7 +35,7 @@ export const noFiles: TlsFiles = {
   skipClientSanVerification: false,
 };
 
-export const anyProtocol: ProtocolChoice = {
+export const anyProtocol: TlsProtocol = {
   ciphers: chooseCipherSuites([]).ciphers,
   minVersion: "TLSv1.2",
   maxVersion: "TLSv1.3",
@@ -106,7 +107,7 @@ export async function openSite(
   options: {
     readonly files: Partial<TlsFiles>;
     readonly resolver?: NameResolver;
-    readonly protocol?: Partial<ProtocolChoice>;
+    readonly protocol?: Partial<TlsProtocol>;
     readonly servesPlain?: boolean;
     readonly name?: "client" | "peer";
   },

@@ -1,11 +1,10 @@
-/** Certificates with the name of their authority and without key identifiers, on both sides. */
+/** Certificates that have the same subject as their CA and no key identifiers. */
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { before, type TestContext, test } from "node:test";
-import type { ConnectionOptions } from "node:tls";
-import { connectTls } from "@kvorum/base/system";
+import { connectTls, type TlsSettings } from "@kvorum/net";
 import { Authority, type Issued, type IssueOptions } from "./testing/authority.ts";
 import {
   openSite,
@@ -43,13 +42,13 @@ async function site(t: TestContext, pair: Issued = server): Promise<TlsSite> {
 
 const served = /\r\n\r\nsecure$/;
 
-test("a client is let in by the signature of its authority, and has its name", async (t) => {
+test("a client is accepted and identified by its common name", async (t) => {
   const { port, served: clients } = await site(t);
   assert.match((await visit(port, await issue())).answer, served);
   assert.deepEqual(clients, [NAME]);
 });
 
-test("a client with another authority of that name, or a bad certificate, is refused", async (t) => {
+test("a client is rejected if another CA of that name signed it, or if it is invalid", async (t) => {
   const { port, served: clients, lines } = await site(t);
   const past = {
     notBefore: new Date(Date.now() - 2 * HOUR_MS),
@@ -67,40 +66,38 @@ test("a client with another authority of that name, or a bad certificate, is ref
   }
   assert.doesNotMatch((await visit(port)).answer, served, "a client without a certificate");
   assert.deepEqual(clients, []);
-  assert.equal(
-    lines[0]!.error,
-    "tls: failed to verify certificate: x509: certificate signed by unknown authority",
+  assert.match(
+    lines[0]!.error!,
+    /^tls: failed to verify certificate: x509: certificate signed by unknown authority/,
   );
 });
 
-test("a member with another kind of certificate learns of such clients", async (t) => {
+test("the first connection succeeds even if the member has an ordinary certificate", async (t) => {
   const { port } = await site(t, await issue({ commonName: "m1" }));
   const client = await issue();
-  assert.doesNotMatch((await visit(port, client)).answer, served);
   assert.match((await visit(port, client)).answer, served);
 });
 
 /** "ok", or the code of what ended the connection. */
-function dial(port: number, options: ConnectionOptions): Promise<string> {
+function dial(port: number, options: TlsSettings): Promise<string> {
   return new Promise((resolve) => {
-    const socket = connectTls({ host: "127.0.0.1", port, ...options });
+    const socket = connectTls({ host: "127.0.0.1", port }, options, () => end("ok"));
     const end = (text: string): void => {
       socket.destroy();
       resolve(text);
     };
-    socket.on("secureConnect", () => end(socket.authorized ? "ok" : "not authorized"));
     socket.on("error", (error: Error & { code?: string }) => end(error.code ?? error.message));
   });
 }
 
-test("connectTls() trusts a server by the signature of its authority, and checks its host", async (t) => {
+test("connectTls() verifies the signature and the host name", async (t) => {
   const { port } = await site(t);
   const client = await issue();
   assert.equal(await dial(port, { ...client, ca: authority.cert }), "ok");
-  assert.equal(await dial(port, { ...client, ca: [Buffer.from(authority.cert)] }), "ok");
-  const refused = "DEPTH_ZERO_SELF_SIGNED_CERT";
+  assert.equal(await dial(port, { ...client, ca: Buffer.from(authority.cert) }), "ok");
+  const refused = "UNABLE_TO_VERIFY_LEAF_SIGNATURE";
   assert.equal(await dial(port, { ...client, ca: stranger.cert }), refused);
-  const elsewhere = { ...client, ca: authority.cert, servername: "other.example" };
+  const elsewhere = { ...client, ca: authority.cert, serverName: "other.example" };
   assert.equal(await dial(port, elsewhere), "ERR_TLS_CERT_ALTNAME_INVALID");
   const past = await site(t, await issue({ notAfter: new Date(Date.now() - HOUR_MS / 2) }));
   assert.equal(await dial(past.port, { ...client, ca: authority.cert }), "CERT_HAS_EXPIRED");

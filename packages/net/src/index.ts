@@ -1,0 +1,30 @@
+export {
+  HttpClient,
+  type HttpRequest,
+  type HttpResponse,
+  HttpTimeoutError,
+  readBody,
+} from "./http/http-client.ts";
+export { Alert, fatalAlertRecord, remoteAlertText, serverTrafficSecret } from "./tls/alerts.ts";
+export { checkHost, connectTls, type TlsSettings, type TlsTarget } from "./tls/connect.ts";
+export { secureContextOptions, type TlsProtocol } from "./tls/context.ts";
+export { leafCertificate, TlsInputError } from "./tls/credentials.ts";
+export {
+  keepingLastValid,
+  memoizeLast,
+  type TlsPaths,
+  watchFile,
+  watchTlsFiles,
+} from "./tls/files.ts";
+export { chainLimitation, servingLimitation } from "./tls/limitations.ts";
+export { normalizeTlsCredentials, type TlsCredentials } from "./tls/normalize.ts";
+export { peerChain, withTlsPrefix } from "./tls/peer-chain.ts";
+export { pemCertificates } from "./tls/pem.ts";
+export { defaultCas, systemCas } from "./tls/system-cas.ts";
+export { type Certificate, parseCertificate } from "./x509/certificate.ts";
+export { CertificateError } from "./x509/certificate-error.ts";
+export { DerError, DerValue, encodeDer, Tag } from "./x509/der.ts";
+export { canonicalIp, formatIp } from "./x509/general-names.ts";
+export { matchesHost } from "./x509/host-name.ts";
+export { TrustStore } from "./x509/trust-store.ts";
+export { type Chain, verifyChain } from "./x509/verify.ts";

@@ -1,0 +1,142 @@
+/** Dials TLS connections. Every outgoing TLS connection in Kvorum is made here. */
+
+import { isIP, type LookupFunction, type OnReadOpts, type Socket } from "node:net";
+import {
+  type ConnectionOptions,
+  connect,
+  createSecureContext,
+  type DetailedPeerCertificate,
+  type TLSSocket,
+} from "node:tls";
+import type { Certificate } from "../x509/certificate.ts";
+import { CertificateError } from "../x509/certificate-error.ts";
+import { hostMismatch, matchesHost } from "../x509/host-name.ts";
+import { TrustStore } from "../x509/trust-store.ts";
+import { type Chain, verifyChain } from "../x509/verify.ts";
+import { remoteAlertText } from "./alerts.ts";
+import { secureContextOptions, type TlsProtocol } from "./context.ts";
+import { peerChain, withTlsPrefix } from "./peer-chain.ts";
+import { pemCertificates } from "./pem.ts";
+
+/** Parsed on first use and cached by identity, so reuse one object for many connections. */
+export interface TlsSettings {
+  /** Trusted certificates as PEM. By default, the CAs that the runtime trusts. */
+  readonly ca?: string | Uint8Array;
+  /** The client's PEM certificate chain and key: both or neither. */
+  readonly cert?: string | Uint8Array;
+  readonly key?: string | Uint8Array;
+  /** The name that the server's certificate must cover. By default, the host that is dialed. */
+  readonly serverName?: string;
+  /** False accepts any certificate. */
+  readonly isServerVerified?: boolean;
+  readonly protocol?: TlsProtocol;
+  /** Replaces the host name check. Called after the chain is verified; throws to reject. */
+  readonly checkIdentity?: (leaf: Certificate, host: string) => void;
+}
+
+/** A host and port, the path of a Unix socket, or an open socket and the host that it leads to. */
+export interface TlsTarget {
+  readonly host?: string;
+  readonly port?: number;
+  readonly path?: string;
+  readonly socket?: Socket;
+  readonly lookup?: LookupFunction;
+  readonly localAddress?: string;
+  readonly autoSelectFamily?: boolean;
+  readonly onread?: OnReadOpts;
+  readonly ALPNProtocols?: string[];
+}
+
+interface Prepared {
+  readonly options: ConnectionOptions;
+  /** Null if the runtime verifies the chain before our checks run. */
+  readonly trusted: TrustStore | null;
+}
+
+const prepared = new WeakMap<TlsSettings, Prepared>();
+
+/**
+ * Starts a connection and calls `onVerified` once the server's certificate is accepted. If it is
+ * rejected, the socket is destroyed with a CertificateError. Callers must wait for `onVerified`,
+ * not for the `secureConnect` event, which also fires for rejected certificates.
+ * @throws if the certificate or key in `settings` is unusable
+ */
+export function connectTls(
+  target: TlsTarget,
+  settings: TlsSettings,
+  onVerified: () => void,
+): TLSSocket {
+  const { options, trusted } = prepared.get(settings) ?? prepare(settings);
+  const host = settings.serverName || (target.host ?? "localhost");
+  const check = (peer: Partial<DetailedPeerCertificate>): Error | undefined => {
+    try {
+      const leaf = withTlsPrefix(() => verifyServer(peerChain(peer), trusted));
+      (settings.checkIdentity ?? checkHost)(leaf, host);
+      return undefined;
+    } catch (error) {
+      return error as Error;
+    }
+  };
+  const isVerified = settings.isServerVerified !== false;
+  const socket = connect({
+    ...options,
+    ...target,
+    // Server Name Indication does not allow IP addresses.
+    ...(isIP(host) === 0 ? { servername: host } : {}),
+    rejectUnauthorized: isVerified && trusted === null,
+    checkServerIdentity: (_, peer) => (isVerified && trusted === null ? check(peer) : undefined),
+  });
+  socket.on("error", (error: Error) => {
+    error.message = remoteAlertText(error) ?? error.message;
+  });
+  socket.once("secureConnect", () => {
+    const error =
+      isVerified && trusted !== null ? check(socket.getPeerCertificate(true)) : undefined;
+    if (error === undefined) onVerified();
+    else socket.destroy(error);
+  });
+  return socket;
+}
+
+/** The default identity check. @throws CertificateError unless `leaf` covers `host` */
+export function checkHost(leaf: Certificate, host: string): void {
+  withTlsPrefix(() => {
+    if (!matchesHost(leaf, host)) throw hostMismatch(leaf, host);
+  });
+}
+
+function prepare(settings: TlsSettings): Prepared {
+  const { ca, cert, key, isServerVerified } = settings;
+  let result: Prepared;
+  if (process.versions["bun"] !== undefined || process.versions["deno"] !== undefined) {
+    // Bun and Deno do not use OpenSSL, and do not reliably expose the presented chain.
+    const entries = Object.entries({ ca, cert, key }).filter(([, pem]) => pem !== undefined);
+    const options = entries.map(([name, pem]) => [name, Buffer.from(pem!).toString()] as const);
+    result = { options: Object.fromEntries(options), trusted: null };
+  } else {
+    // Only OpenSSL can see the default CAs, which command-line options of Node may change.
+    const usesDefaultCas = ca === undefined && isServerVerified !== false;
+    const context = secureContextOptions(settings);
+    result = {
+      options: {
+        secureContext: createSecureContext(
+          usesDefaultCas ? { ...context, ca: undefined } : context,
+        ),
+      },
+      trusted: usesDefaultCas ? null : new TrustStore(pemCertificates(ca ?? "")),
+    };
+  }
+  prepared.set(settings, result);
+  return result;
+}
+
+/** Without a trust store, the runtime has verified the chain, so its last link is the anchor. */
+function verifyServer(chain: Chain | null, trusted: TrustStore | null): Certificate {
+  if (chain === null) throw new CertificateError("the server presented no certificate");
+  verifyChain(chain, {
+    trusted: trusted ?? new TrustStore([chain.at(-1)!.raw]),
+    role: "server",
+    nowMs: Date.now(),
+  });
+  return chain[0];
+}

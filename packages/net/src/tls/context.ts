@@ -1,0 +1,73 @@
+/**
+ * Configures OpenSSL to run the handshake, which proves that the remote side has the key of its
+ * certificate, and to leave every decision about that certificate to `verifyChain`.
+ */
+
+import { DEFAULT_CIPHERS, type SecureContextOptions, type SecureVersion } from "node:tls";
+import { encodeDer, Tag } from "../x509/der.ts";
+import type { TrustStore } from "../x509/trust-store.ts";
+import { CERTIFICATE, encodePem } from "./pem.ts";
+
+export interface TlsProtocol {
+  /** An OpenSSL cipher list. */
+  readonly ciphers: string;
+  readonly minVersion: SecureVersion;
+  readonly maxVersion: SecureVersion;
+}
+
+/** The handshake signatures that Go allows. */
+const SIGNATURE_SCHEMES = [
+  ...["ecdsa_secp256r1_sha256", "ecdsa_secp384r1_sha384", "ecdsa_secp521r1_sha512", "ed25519"],
+  ...["rsa_pss_rsae_sha256", "rsa_pss_rsae_sha384", "rsa_pss_rsae_sha512"],
+  ...["rsa_pkcs1_sha256", "rsa_pkcs1_sha384", "rsa_pkcs1_sha512"],
+].join(":");
+
+/**
+ * @param options - acceptedCas: for a listener, the CAs to name in its certificate request, which
+ * clients with several certificates use to choose one.
+ */
+export function secureContextOptions(options: {
+  readonly cert?: string | Uint8Array;
+  readonly key?: string | Uint8Array;
+  readonly protocol?: TlsProtocol;
+  readonly acceptedCas?: TrustStore;
+}): SecureContextOptions {
+  const { cert, key, protocol, acceptedCas } = options;
+  return {
+    minVersion: "TLSv1.2",
+    ...protocol,
+    ...(cert === undefined ? {} : { cert: Buffer.from(cert) }),
+    ...(key === undefined ? {} : { key: Buffer.from(key) }),
+    // OpenSSL's security levels reject certificates that Go accepts, and the default level differs
+    // between Node versions. The rest of what a level enforces is configured explicitly instead.
+    ciphers: `${protocol?.ciphers ?? DEFAULT_CIPHERS}:!kDHE:@SECLEVEL=0`,
+    sigalgs: SIGNATURE_SCHEMES,
+    // Even an empty list keeps Node from loading its built-in CAs.
+    ca: acceptedCas?.subjects.map(placeholderCa) ?? [],
+  };
+}
+
+/**
+ * A certificate with a CA's name and an X25519 key, which cannot sign and so is never an issuer.
+ *
+ * Node sets the names in a certificate request only through `ca`. With the real certificates there,
+ * OpenSSL would verify every chain a second time, `getPeerCertificate` would mix them with those
+ * that the client sent, and it would loop forever on two CAs that have cross-signed each other.
+ */
+function placeholderCa(subject: string): string {
+  const hex = (text: string): Buffer => Buffer.from(text, "hex");
+  const algorithm = (oid: string): Buffer => encodeDer(Tag.Sequence, encodeDer(Tag.Oid, hex(oid)));
+  const [x25519, ed25519] = [algorithm("2b656e"), algorithm("2b6570")];
+  const zeroBits = (bytes: number): Buffer => encodeDer(Tag.BitString, Buffer.alloc(1 + bytes));
+  const epoch = encodeDer(Tag.UtcTime, Buffer.from("700101000000Z"));
+  const fields = encodeDer(
+    Tag.Sequence,
+    encodeDer(Tag.Integer, hex("01")),
+    ed25519,
+    hex(subject),
+    encodeDer(Tag.Sequence, epoch, epoch),
+    hex(subject),
+    encodeDer(Tag.Sequence, x25519, zeroBits(32)),
+  );
+  return encodePem(CERTIFICATE, encodeDer(Tag.Sequence, fields, ed25519, zeroBits(64)));
+}

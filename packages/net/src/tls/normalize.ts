@@ -1,0 +1,76 @@
+/** Validates the TLS options that an application passes in memory. */
+
+import { decodeTextFile } from "@kvorum/base";
+import {
+  decodePrivateKey,
+  looksLikeDer,
+  parseCaBundle,
+  parseKeyPair,
+  type TlsInput,
+  TlsInputError,
+} from "./credentials.ts";
+import { encodeCertificates } from "./pem.ts";
+
+/** Canonical PEM. `cert` and `key` are both present or both absent. */
+export interface TlsCredentials {
+  readonly ca?: Buffer;
+  readonly cert?: Buffer;
+  readonly key?: Buffer;
+}
+
+/** Longer strings are never echoed in an error, because they might be key material. */
+const PATH = /^[^\n]{1,255}\.(pem|crt|cer|cert|der|key)$/i;
+
+/**
+ * Converts `tls.ca`, `tls.cert` and `tls.key` to canonical PEM. Each may be a PEM string, or the
+ * bytes of a PEM (UTF-8 or UTF-16) or DER file; `ca` may also be an array of these.
+ * @throws TypeError that names the option and says what was expected, for example for a path
+ */
+export function normalizeTlsCredentials(options: {
+  readonly ca?: unknown;
+  readonly cert?: unknown;
+  readonly key?: unknown;
+}): TlsCredentials {
+  // The options may be getters that read files, so each is read once.
+  const [ca, cert, key] = [options.ca ?? null, options.cert ?? null, options.key ?? null];
+  if ((cert === null) !== (key === null)) throw new TypeError("tls.cert and tls.key go together");
+  try {
+    return {
+      ...(ca === null ? {} : { ca: caBundle(ca) }),
+      ...(cert === null ? {} : parseKeyPair(toPem("tls.cert", cert), toPem("tls.key", key))),
+    };
+  } catch (cause) {
+    throw cause instanceof TlsInputError ? new TypeError(cause.message, { cause }) : cause;
+  }
+}
+
+function caBundle(ca: unknown): Buffer {
+  const parts: readonly unknown[] = Array.isArray(ca) ? ca : [ca];
+  if (parts.length === 0) throw new TypeError("tls.ca must not be an empty array");
+  return Buffer.concat(
+    parts.map((part) => parseCaBundle(toPem("tls.ca", part), { isLenient: true })),
+  );
+}
+
+function toPem(name: "tls.ca" | "tls.cert" | "tls.key", value: unknown): TlsInput {
+  if (typeof value !== "string" && !(value instanceof Uint8Array)) {
+    throw new TypeError(`${name} must be a PEM string, or the bytes of a PEM or DER file`);
+  }
+  if (typeof value === "string" && !value.includes("-----BEGIN")) {
+    const path = PATH.test(value) ? JSON.stringify(value) : "path";
+    throw new TypeError(
+      `${name} must be the contents of a PEM or DER file, not a path or other text: pass readFileSync(${path})`,
+    );
+  }
+  const bytes = Buffer.from(value);
+  if (!looksLikeDer(bytes)) return { name, bytes: Buffer.from(cleanText(bytes)) };
+  if (name !== "tls.key") return { name, bytes: encodeCertificates([bytes]) };
+  const pem = decodePrivateKey(bytes)?.export({ type: "pkcs8", format: "pem" });
+  return { name, bytes: pem === undefined ? bytes : Buffer.from(pem) };
+}
+
+/** Decodes UTF-16, and removes byte order marks, also between concatenated files. */
+function cleanText(bytes: Buffer): string {
+  const isUtf16 = /^(fffe|feff)/.test(bytes.toString("hex", 0, 2));
+  return (isUtf16 ? decodeTextFile(bytes) : bytes.toString()).replaceAll("\uFEFF", "");
+}

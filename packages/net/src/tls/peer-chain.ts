@@ -1,0 +1,38 @@
+/** Reads and verifies the certificates that the remote side of a connection presented. */
+
+import type { DetailedPeerCertificate } from "node:tls";
+import { type Certificate, parseCertificate } from "../x509/certificate.ts";
+import { CertificateError } from "../x509/certificate-error.ts";
+import type { Chain } from "../x509/verify.ts";
+
+/**
+ * Parses the result of `getPeerCertificate(true)`; null if no certificate was presented.
+ *
+ * Node returns only one issuer for each certificate: the first whose name and key identifier match.
+ * `getPeerX509Certificate` returns all of them, but it leaks their memory on every call, which
+ * would let an unauthenticated client exhaust it.
+ * @throws CertificateError
+ */
+export function peerChain(peer: Partial<DetailedPeerCertificate> | null): Chain | null {
+  const chain: Certificate[] = [];
+  // A self-signed certificate is its own `issuerCertificate`.
+  const seen = new Set<unknown>();
+  for (let link = peer; link?.raw !== undefined && !seen.has(link); ) {
+    seen.add(link);
+    chain.push(parseCertificate(Buffer.from(link.raw)));
+    link = link.issuerCertificate ?? null;
+  }
+  const [leaf, ...others] = chain;
+  return leaf === undefined ? null : [leaf, ...others];
+}
+
+/** Runs `verify`, and adds the prefix of Go's crypto/tls to the CertificateError that it throws. */
+export function withTlsPrefix<T>(verify: () => T): T {
+  try {
+    return verify();
+  } catch (cause) {
+    if (!(cause instanceof CertificateError)) throw cause;
+    const message = `tls: failed to verify certificate: ${cause.message}`;
+    throw new CertificateError(message, cause.code, { cause });
+  }
+}

@@ -1,0 +1,57 @@
+/** The CA certificates that the host trusts, used when no CA file is configured. */
+
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { rootCertificates } from "node:tls";
+
+/** The bundles of the common distributions. The first one that exists is used. */
+const BUNDLES = [
+  "/etc/ssl/certs/ca-certificates.crt",
+  "/etc/pki/tls/certs/ca-bundle.crt",
+  "/etc/ssl/ca-bundle.pem",
+  "/etc/pki/tls/cacert.pem",
+  "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
+  "/etc/ssl/cert.pem",
+];
+const DIRECTORIES = "/etc/ssl/certs:/etc/pki/tls/certs";
+
+type Environment = { readonly [name: string]: string | undefined };
+
+/**
+ * Returns the system bundle and the files in the system's certificate directories, as PEM.
+ * SSL_CERT_FILE replaces both, and SSL_CERT_DIR names other directories. If none of them has a
+ * certificate, Node's built-in list is used.
+ */
+export function systemCas(environment: Environment): Buffer {
+  const file = environment["SSL_CERT_FILE"] ?? "";
+  const directories = environment["SSL_CERT_DIR"] || (file === "" ? DIRECTORIES : "");
+  let bundle = "";
+  for (const path of file === "" ? BUNDLES : [file]) bundle ||= readCertificates(path);
+  const others = directories.split(":").flatMap(listFiles).map(readCertificates);
+  const found = new Set([bundle, ...others].filter((text) => text !== ""));
+  return Buffer.from((found.size > 0 ? [...found] : rootCertificates).join("\n"));
+}
+
+/** The system's CAs plus those of NODE_EXTRA_CA_CERTS, for commands that act as clients. */
+export function defaultCas(environment: Environment): Buffer {
+  const extra = readCertificates(environment["NODE_EXTRA_CA_CERTS"] ?? "");
+  return Buffer.concat([systemCas(environment), Buffer.from(`\n${extra}`)]);
+}
+
+/** These locations are optional, so an unreadable one is treated as empty, as in Go. */
+function readCertificates(path: string): string {
+  try {
+    const text = readFileSync(path, "utf8");
+    return text.includes("-----BEGIN CERTIFICATE-----") ? text : "";
+  } catch {
+    return "";
+  }
+}
+
+function listFiles(directory: string): string[] {
+  try {
+    return readdirSync(directory).map((name) => join(directory, name));
+  } catch {
+    return [];
+  }
+}
