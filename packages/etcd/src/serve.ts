@@ -63,7 +63,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
     log.flush();
     process.exit(PANIC_EXIT_CODE);
   });
-  if (config.proxy.mode !== "off" || isProxyDirectory(config.dataDir)) {
+  if (config.proxy.mode !== "off" || (!config.inMemory && isProxyDirectory(config.dataDir))) {
     await runProxy(config, log);
     return;
   }
@@ -125,8 +125,8 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
 }
 
 /** Whoever starts this member again on the same data meets the same end. */
-function endRemoved({ dataDir }: ServerConfig, log: Logger): never {
-  log.warn("data-dir used by this member must be removed", { "data-dir": dataDir });
+function endRemoved({ dataDir, inMemory }: ServerConfig, log: Logger): never {
+  if (!inMemory) log.warn("data-dir used by this member must be removed", { "data-dir": dataDir });
   log.flush();
   process.exit(0);
 }

@@ -40,6 +40,7 @@ import { Http2Exchange } from "./http/http2-exchange.ts";
 import { notFound } from "./http/plain-answer.ts";
 import { RouteTable } from "./http/route-table.ts";
 import { createHttpEdges, type HttpEdges, type HttpEdgesOptions } from "./http-edges.ts";
+import { startInMemory } from "./in-memory.ts";
 import type { ClientListener } from "./listeners/client-listener.ts";
 import { createListeners, type Listeners } from "./listeners/listeners.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
@@ -105,6 +106,12 @@ export async function startServer(
   logger: Logger,
   ports: Ports = { clock: systemClock, timers: systemTimers },
 ): Promise<RunningServer> {
+  return config.inMemory
+    ? await startInMemory(config, logger, ports, (adapted, own) => start(adapted, logger, own))
+    : await start(config, logger, ports);
+}
+
+async function start(config: ServerConfig, logger: Logger, ports: Ports): Promise<RunningServer> {
   const refusal =
     ports.storage === undefined ? dataDirectoryRefusal(resolve(config.dataDir), logger) : null;
   if (refusal !== null) {

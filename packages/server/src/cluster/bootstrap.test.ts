@@ -409,3 +409,37 @@ test("decideBootstrap() refuses a cluster with more learners than allowed", asyn
   assert.equal(await refusalOf(asked), "membership: too many learner members in cluster");
   assert.equal((await asked.decide({ ...joiner, maxLearners: 2 }))?.memberId, 10n);
 });
+
+test("an in-memory member bootstraps only alone, with new IDs at each start", async () => {
+  const alone = { ...initial, initialCluster: "a=http://127.0.0.1:1", inMemory: true };
+  const [first, second] = [await world().decide(alone), await world().decide(alone)];
+  assert.notEqual(first!.memberId, second!.memberId);
+  assert.notEqual(first!.clusterId, second!.clusterId);
+  assert.match(await refusalOf(world(), { ...initial, inMemory: true }), /together with others/);
+});
+
+test("an in-memory member joins only as a new learner that all voters confirm", async () => {
+  const config = { ...joiner, inMemory: true };
+  const clusterWith = (own: Parameters<typeof fakeMember>[0]): World => {
+    const result = world();
+    const members = [
+      fakeMember({ ...own, ID: 10n, peerURLs: ["http://127.0.0.1:1"] }),
+      fakeMember({ ID: 20n, peerURLs: ["http://127.0.0.1:2"] }),
+      fakeMember({ ID: 30n, peerURLs: ["http://127.0.0.1:3"] }),
+    ];
+    for (const url of ["http://127.0.0.1:2", "http://127.0.0.1:3"]) {
+      result.requests.answers.set(url, {
+        members: () => ({ clusterId: CLUSTER_ID, members }),
+        versions: () => ({ server: "3.7.1", cluster: "3.7.0", storage: null }),
+      });
+    }
+    return result;
+  };
+  assert.equal((await clusterWith({ isLearner: true }).decide(config))?.memberId, 10n);
+  assert.match(await refusalOf(clusterWith({}), config), /cannot join as a voter/);
+  const restarted = clusterWith({ isLearner: true, clientURLs: ["http://127.0.0.1:9"] });
+  assert.match(await refusalOf(restarted, config), /already been bootstrapped/);
+  const partitioned = clusterWith({ isLearner: true });
+  partitioned.requests.answers.delete("http://127.0.0.1:3");
+  assert.match(await refusalOf(partitioned, config), /all voters are reachable, and 1e is not/);
+});

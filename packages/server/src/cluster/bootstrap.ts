@@ -10,7 +10,7 @@
  * Nothing is written here. Refusals are logged as etcd logs them.
  */
 
-import { createHash } from "node:crypto";
+import { createHash, randomUUID } from "node:crypto";
 import { assert, compareVersions, type MinorVersion, parseVersion, ValueError } from "@kvorum/base";
 import { type Bootstrap, type BootstrapMember, CLUSTER_VERSION } from "@kvorum/member";
 import {
@@ -42,7 +42,8 @@ export type BootstrapConfig = Pick<
   | "initialClusterToken"
   | "electionTimeoutMs"
   | "maxLearners"
->;
+> &
+  Partial<Pick<ServerConfig, "inMemory">>;
 
 export interface BootstrapPorts {
   readonly requests: Pick<PeerRequests, "members" | "versions" | "isDowngradeEnabled">;
@@ -54,6 +55,8 @@ export interface BootstrapPorts {
 const FOUNDED_TIMEOUT_MS = 1000;
 /** How long a joiner waits for the membership from each URL. */
 const MEMBERS_TIMEOUT_MS = 10_000;
+const JOIN_AS_LEARNER =
+  "add it with 'etcdctl member add --learner', start it, and promote it with 'etcdctl member promote'";
 const OLDEST_CLUSTER: MinorVersion = { major: 3, minor: 0 };
 
 /**
@@ -134,6 +137,7 @@ async function foundNew(
   config: BootstrapConfig,
   ports: BootstrapPorts,
 ): Promise<Bootstrap | string> {
+  if (config.inMemory === true) return bootstrapInMemory(config);
   const bootstrap = newBootstrap(config);
   const others = otherUrls(parseInitialCluster(config.initialCluster), config.name);
   const isStarted = await hasBeenStarted(bootstrap.memberId, others, ports.requests);
@@ -159,6 +163,51 @@ async function hasBeenStarted(
     if (known !== undefined && known.clientURLs.length > 0) return true;
   }
   return false;
+}
+
+/**
+ * An in-memory member cannot distinguish its first start from a restart, so it must not derive its IDs
+ * from its flags. With random IDs, the members that joined its previous cluster reject it. Several
+ * initial members could not agree on random IDs.
+ */
+function bootstrapInMemory(config: BootstrapConfig): Bootstrap | string {
+  if (parseInitialCluster(config.initialCluster).size === 1) {
+    return newBootstrap({ ...config, initialClusterToken: randomUUID() });
+  }
+  return `an --in-memory member cannot bootstrap a cluster together with others; ${JOIN_AS_LEARNER}`;
+}
+
+/**
+ * Why an in-memory member must not join under this ID, or null. `hasBeenStarted` is not enough for a
+ * member that loses its data at every restart: the members that know it may be unreachable, and a
+ * voter can acknowledge entries before it has published itself. A learner counts toward no quorum, so
+ * the ID is safe if every other voter confirms that it belongs to a learner that has not started.
+ */
+async function inMemoryJoinRefusal(
+  own: etcdserverpb.Member,
+  { members }: PeerMembership,
+  requests: BootstrapPorts["requests"],
+): Promise<string | null> {
+  for (const { ID, peerURLs, isLearner } of members) {
+    if (isLearner && ID !== own.ID) continue;
+    const view =
+      ID === own.ID
+        ? { members }
+        : await askMembership(peerURLs, MEMBERS_TIMEOUT_MS, requests, () => {
+            // The refusal below names the member.
+          });
+    if (view === null) {
+      return `an --in-memory member can join only while all voters are reachable, and ${memberIdText(ID)} is not`;
+    }
+    // A voter that lags may not have applied the addition yet, and then knows nothing of this ID.
+    const known = view.members.find((member) => member.ID === own.ID);
+    if (known === undefined) continue;
+    if (known.clientURLs.length > 0) return startedRefusal(own.ID);
+    if (!known.isLearner) {
+      return `an --in-memory member cannot join as a voter; remove member ${memberIdText(own.ID)}, then ${JOIN_AS_LEARNER}`;
+    }
+  }
+  return null;
 }
 
 function startedRefusal(memberId: bigint): string {
@@ -192,6 +241,8 @@ async function joinExisting(
     return `error validating peerURLs ${membershipText(found)}: ${own}`;
   }
   if (await hasBeenStarted(own.ID, others, requests)) return startedRefusal(own.ID);
+  const refusal = config.inMemory === true ? await inMemoryJoinRefusal(own, found, requests) : null;
+  if (refusal !== null) return refusal;
   if (!(await isCompatible(config, ports, { found, own }))) {
     return "incompatible with current running cluster";
   }

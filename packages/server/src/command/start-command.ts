@@ -283,7 +283,7 @@ function judge(
       "--enable-v2=true: v3 authentication does not protect v2 keys; enable v2 authentication or remove the flag",
     );
   }
-  if (draft.settings["data-dir"] === "") {
+  if (draft.settings["data-dir"] === "" && !config.inMemory) {
     log.warn("'data-dir' was empty; using default", { "data-dir": config.dataDir });
   }
   checkSettings(checked, warn);

@@ -39,8 +39,29 @@ export function checkSettings(checked: Checked, warn: WarningSink): string | nul
     checkTicks(settings) ??
     (isAdvertiseMissing ? ADVERTISE_REQUIRED : null) ??
     checkFeatures(settings, warn) ??
-    checkTls(settings, warn)
+    checkTls(settings, warn) ??
+    checkInMemory(settings, warn)
   );
+}
+
+function checkInMemory(settings: Settings, warn: WarningSink): string | null {
+  if (!settings["in-memory"]) return null;
+  const conflicts = {
+    "memory-mlock": settings["memory-mlock"],
+    "force-new-cluster": settings["force-new-cluster"],
+    proxy: settings.proxy !== "off",
+    // Bootstrapping would reject these only after registering with the discovery service.
+    discovery: settings.discovery !== "",
+    "discovery-token": settings["discovery-token"] !== "",
+  };
+  for (const [flag, isSet] of Object.entries(conflicts)) {
+    if (isSet) return `--in-memory cannot be combined with --${flag}`;
+  }
+  // Not an error, because images and service units set the directory in the environment.
+  for (const flag of ["data-dir", "wal-dir"] as const) {
+    if (settings[flag] !== "") warn(`--${flag} is ignored because of --in-memory`, {});
+  }
+  return null;
 }
 
 function checkListeners(settings: Settings, warn: WarningSink): string | null {

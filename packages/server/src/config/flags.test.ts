@@ -46,8 +46,8 @@ function refused(...argv: readonly string[]): string {
 }
 
 test("every flag is accepted with one and two dashes, glued and apart, and by its variable", () => {
-  // Those of etcd, and --nice.
-  assert.equal(flagNames.length, 122 + 1);
+  // The flags of etcd, plus --nice and --in-memory.
+  assert.equal(flagNames.length, 122 + 2);
   for (const name of flagNames) {
     const text = samples[serverFlags[name].kind];
     const glued = parsed(`--${name}=${text}`);

@@ -199,6 +199,7 @@ const table = {
   "max-learners": of("Features and tuning", "int", 1, "Most learners in the cluster."),
 
   "force-new-cluster": of("Unsafe", "boolean", false, "Restart as a cluster of one with the data that is there."),
+  "in-memory": of("Unsafe", "boolean", false, "Use no data directory: all data is lost when the member stops."),
   "unsafe-no-fsync": of("Unsafe", "boolean", false, "Do not wait for the disk: loses data on a power cut."),
 
   "config-file": of("Configuration", "text", "", "YAML file; all other flags and variables are then ignored."),

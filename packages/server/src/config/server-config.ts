@@ -166,6 +166,7 @@ export interface ServerConfig {
   readonly bootstrapDefragThresholdMegabytes: number;
   readonly maxLearners: number;
   readonly forceNewCluster: boolean;
+  readonly inMemory: boolean;
   readonly unsafeNoFsync: boolean;
   readonly memoryMlock: boolean;
 }
@@ -318,6 +319,7 @@ export function toServerConfig(
     bootstrapDefragThresholdMegabytes: settings["bootstrap-defrag-threshold-megabytes"],
     maxLearners: settings["max-learners"],
     forceNewCluster: settings["force-new-cluster"],
+    inMemory: settings["in-memory"],
     unsafeNoFsync: settings["unsafe-no-fsync"],
     memoryMlock: settings["memory-mlock"],
   };

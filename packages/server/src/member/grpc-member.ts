@@ -33,6 +33,8 @@ import type { ServedMember } from "../services/served-member.ts";
 
 export interface MemberSettings extends ReplicaSettings {
   readonly maxTxnOps: number;
+  /** The store is on the heap, so every write needs heap admission. Off by default. */
+  readonly isInMemory?: boolean;
   /** The common name of a verified client certificate is a user. Off by default. */
   readonly trustsClientCertificates?: boolean;
 }
@@ -199,6 +201,8 @@ export class GrpcMember implements ServedMember {
   // Maintenance ------------------------------------------------------------------------------
 
   admitWrite(costBytes: number): boolean {
+    const usesHeap = this.settings.isInMemory === true && costBytes > 0;
+    if (usesHeap && !this.heap.admits("data", costBytes)) return false;
     return this.replica.maintenance.admitWrite(costBytes);
   }
   exportDatabase(signal?: AbortSignal): ReturnType<ServedMember["exportDatabase"]> {

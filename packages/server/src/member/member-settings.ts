@@ -41,6 +41,7 @@ export function toMemberSettings(config: ServerConfig): MemberSettings {
     warningApplyDurationMs: config.warningApplyDurationMs,
     authTokenTtlMs: config.authTokenTtlSeconds * 1000,
     trustsClientCertificates: config.clientTls.clientCertAuth,
+    isInMemory: config.inMemory,
     unsafeNoFsync: config.unsafeNoFsync,
   };
 }
