@@ -1,7 +1,7 @@
-// A small table of codes that every process reads all the time and hardly anybody changes.
+// A small lookup table that is read from a local copy, without a request per lookup.
 //
+//   terminal 1:  node examples/cached-table/main.mjs set DE Germany
 //   terminal 1:  node examples/cached-table/main.mjs look DE FR
-//   terminal 2:  node examples/cached-table/main.mjs set DE Germany
 
 import { LiveMap } from "kvorum";
 import { run } from "../run.mjs";

@@ -1,4 +1,4 @@
-// Each machine reports its state under a lease; a monitor sees failures within seconds.
+// Each host reports its state under a lease, and a monitor notices failures within seconds.
 //
 //   terminal 1:  node examples/cluster-monitor/main.mjs agent web-1
 //   terminal 2:  node examples/cluster-monitor/main.mjs watch
@@ -12,6 +12,7 @@ export async function main({ etcd, args: [command, host], print, signal }) {
   const hosts = etcd.namespace("hosts/").json();
   if (command === "watch") {
     const live = await LiveMap.open(hosts, {}, { signal });
+    for (const { key } of live) print(`${key} is up`);
     for await (const { key, entry, previous } of live.changes({ signal })) {
       if (entry === null) print(`${key} is down`);
       else if (previous === null) print(`${key} is up`);

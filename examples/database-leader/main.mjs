@@ -1,6 +1,7 @@
-// Of several database servers one takes writes; the others follow it, and one of them takes over.
+// One database server accepts writes. Stop it with Ctrl-C, and the other one takes over.
 //
-//   several terminals:  node examples/database-leader/main.mjs 10.0.0.1:5432
+//   terminal 1:  node examples/database-leader/main.mjs db-1
+//   terminal 2:  node examples/database-leader/main.mjs db-2
 
 import { once } from "node:events";
 import { Election } from "kvorum";
@@ -20,7 +21,7 @@ export async function main({ etcd, args: [address], print, signal }) {
   following.abort();
   await followed;
   print(`${address} takes writes`);
-  // Demote at once when the leadership is lost: somebody else may have it.
+  // Stop writing as soon as the leadership is lost, because another server may have it.
   await once(AbortSignal.any([signal, leadership.signal]), "abort");
   print(`${address} takes no more writes`);
   await leadership.release();

@@ -1,18 +1,21 @@
-// Only one process does the work; another one comes back later.
+// Only one process does the work, until Ctrl-C. The other one exits instead of waiting.
 //
-//   both terminals:  node examples/exclusive-lock/main.mjs
+//   terminal 1:  node examples/exclusive-lock/main.mjs
+//   terminal 2:  node examples/exclusive-lock/main.mjs
 
+import { once } from "node:events";
 import { Mutex } from "kvorum";
 import { run } from "../run.mjs";
 
-export async function main({ etcd, print }) {
+export async function main({ etcd, print, signal }) {
   const lock = await new Mutex(etcd, "locks/import").tryAcquire();
   if (lock === null) {
-    print("somebody else does it");
+    print("another process holds the lock");
     return;
   }
-  print("working");
-  // Refused if the lock was lost meanwhile, so that nobody writes over the next holder.
+  print("working; Ctrl-C finishes");
+  if (!signal.aborted) await once(signal, "abort");
+  // The condition fails if the lock was lost, so this cannot overwrite the next holder's work.
   await etcd.transaction({ if: [lock.condition], do: [{ put: "imported", value: "yes" }] });
   await lock.release();
 }

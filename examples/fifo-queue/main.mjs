@@ -1,4 +1,4 @@
-// Work in order of arrival, each item for one worker.
+// A work queue: items are processed in order, each by one worker.
 //
 //   terminal 1:  node examples/fifo-queue/main.mjs work
 //   terminal 2:  node examples/fifo-queue/main.mjs push one two three
@@ -14,7 +14,7 @@ export async function main({ etcd, args: [command, ...items], print, signal }) {
   }
   for await (const item of queue.take({ signal })) {
     print(item.value);
-    await item.finish();
+    await item.ack();
   }
 }
 

@@ -1,17 +1,21 @@
-// The first programs of etcd's books: put, get with a time limit, get by prefix, delete, lease, and a
-// lock made of a lease, a keep-alive and a transaction.
+// Put, get with a timeout, get by prefix, delete, a lease, and a lock built from a transaction.
 //
-//   node examples/first-steps/main.mjs put | get | prefix | delete | lease
-//   two terminals:  node examples/first-steps/main.mjs lock
+//   terminal 1:  node examples/first-steps/main.mjs put
+//   terminal 1:  node examples/first-steps/main.mjs get
+//   terminal 1:  node examples/first-steps/main.mjs prefix
+//   terminal 1:  node examples/first-steps/main.mjs delete
+//   terminal 1:  node examples/first-steps/main.mjs lease
+//   terminal 1:  node examples/first-steps/main.mjs lock
+//   terminal 2:  node examples/first-steps/main.mjs lock
 
-import { setTimeout as pause } from "node:timers/promises";
+import { once } from "node:events";
 import { run } from "../run.mjs";
 
 export async function main({ etcd, args: [command], print, signal }) {
   switch (command) {
     case "put":
       await etcd.put("/cron/jobs/job1", "hello");
-      print("Revision:", (await etcd.put("/cron/jobs/job1", "bye")).revision > 0);
+      print("Revision:", (await etcd.put("/cron/jobs/job1", "bye")).revision);
       break;
     case "get":
       print(await etcd.get("/cron/jobs/job1", { timeoutMs: 2_000, signal }));
@@ -20,27 +24,28 @@ export async function main({ etcd, args: [command], print, signal }) {
       for (const { key, value } of await etcd.getAll({ prefix: "/cron/jobs/" })) print(key, value);
       break;
     case "delete":
-      print(await etcd.delete("/cron/jobs/job1"));
+      print((await etcd.delete("/cron/jobs/job1")) ? "deleted" : "no such key");
       break;
     case "lease": {
       const lease = await etcd.lease(10);
       await etcd.put("/cron/lock/job1", "", { lease });
-      print("kv did not expire:", (await etcd.entry("/cron/lock/job1")) !== null);
+      print("keys with the lease:", await etcd.count({ prefix: "/cron/lock/job1" }));
       await lease.release();
+      print("keys after its release:", await etcd.count({ prefix: "/cron/lock/job1" }));
       break;
     }
     case "lock": {
       const lease = await etcd.lease(5);
       const outcome = await etcd.transaction({
         if: [{ key: "/cron/lock/job9", exists: false }],
-        do: [{ put: "/cron/lock/job9", value: "xxx", lease }],
+        do: [{ put: "/cron/lock/job9", value: `process ${process.pid}`, lease }],
         else: [{ get: "/cron/lock/job9" }],
       });
       if (outcome.succeeded) {
-        print("working");
-        await pause(5_000, null, { signal }).catch(() => {});
+        print("working; Ctrl-C finishes");
+        if (!signal.aborted) await once(signal, "abort");
       } else {
-        print("the lock is taken:", outcome.results[0]?.value);
+        print("the lock is held by", outcome.results[0]?.value);
       }
       await lease.release();
       break;

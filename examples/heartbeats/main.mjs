@@ -1,4 +1,4 @@
-// Two parties that do not know each other's address hear whether the other one lives.
+// Two processes that do not know each other's address detect whether the other one is running.
 //
 //   terminal 1:  node examples/heartbeats/main.mjs ann
 //   terminal 2:  node examples/heartbeats/main.mjs bob

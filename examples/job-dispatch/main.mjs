@@ -1,4 +1,4 @@
-// A console hands jobs to hosts and sees their results.
+// A console sends a job to a host and prints the result.
 //
 //   terminal 1:  node examples/job-dispatch/main.mjs host web-1
 //   terminal 2:  node examples/job-dispatch/main.mjs send web-1 "restart nginx"
@@ -19,7 +19,7 @@ export async function main({ etcd, args: [command, host, job], print, signal }) 
   for await (const item of jobs.take({ signal })) {
     print(`doing ${item.value}`);
     await etcd.put(`results/${host}`, `${item.value}: done`);
-    await item.finish();
+    await item.ack();
   }
 }
 

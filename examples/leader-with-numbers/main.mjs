@@ -1,7 +1,9 @@
-// One process leads and gives each worker a number of its own.
+// Each worker gets a unique number. One of them leads until Ctrl-C, and then the next one does.
 //
-//   several terminals:  node examples/leader-with-numbers/main.mjs NAME
+//   terminal 1:  node examples/leader-with-numbers/main.mjs ann
+//   terminal 2:  node examples/leader-with-numbers/main.mjs bob
 
+import { once } from "node:events";
 import { Counter, Election } from "kvorum";
 import { run } from "../run.mjs";
 
@@ -9,7 +11,8 @@ export async function main({ etcd, args: [name], print, signal }) {
   const number = await new Counter(etcd, "workers/count").add();
   print(`${name} is number ${number}`);
   const leadership = await new Election(etcd, "workers/leader").campaign(name, { signal });
-  print(`${name} leads, for the ${leadership.token}th revision`);
+  print(`${name} leads with fencing token ${leadership.token}`);
+  if (!signal.aborted) await once(signal, "abort");
   await leadership.release();
 }
 

@@ -1,4 +1,4 @@
-// A name that always leads to live instances: a DNS server over the service registry.
+// A DNS server that resolves a service name to its registered instances.
 //
 //   terminal 1:  node examples/service-registration/main.mjs serve api 10.0.0.1:80
 //   terminal 2:  node examples/names-for-services/main.mjs 5353

@@ -1,4 +1,4 @@
-// One process tells others that something is ready, and they go on.
+// One process notifies all waiting processes that something is ready.
 //
 //   terminal 1:  node examples/notices/main.mjs wait
 //   terminal 2:  node examples/notices/main.mjs tell "the index is built"

@@ -1,4 +1,4 @@
-// Messages by topic, for everybody who listens.
+// Publishes a message to all subscribers of a topic.
 //
 //   terminal 1:  node examples/publish-subscribe/main.mjs listen news
 //   terminal 2:  node examples/publish-subscribe/main.mjs say news hello

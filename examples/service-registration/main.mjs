@@ -1,4 +1,4 @@
-// Services that announce themselves, and callers that find those that are alive.
+// Services register themselves, and clients look up the running instances.
 //
 //   terminal 1:  node examples/service-registration/main.mjs serve api 10.0.0.1:80
 //   terminal 2:  node examples/service-registration/main.mjs find api
@@ -13,7 +13,7 @@ export async function main({ etcd, args: [command, service, address], print, sig
     for (const instance of await registry.instances(service)) print(instance.address);
     return;
   }
-  // The heartbeat is the lease behind it: when this process dies, the entry goes.
+  // The registration has a lease, so it expires if this process dies.
   const registration = await registry.register(service, { address });
   print(`${service} at ${address}`);
   await once(signal, "abort");

@@ -1,4 +1,4 @@
-// One place for settings that many processes follow.
+// Configuration that is stored once and followed by many processes.
 //
 //   terminal 1:  node examples/shared-configuration/main.mjs follow
 //   terminal 2:  node examples/shared-configuration/main.mjs set '{"level":"debug"}'

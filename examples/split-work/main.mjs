@@ -1,4 +1,4 @@
-// Log collectors that share the logs of many applications, whoever comes and goes.
+// Log collectors divide applications among themselves as hosts join and leave.
 //
 //   terminal 1:  node examples/split-work/main.mjs host-1
 //   terminal 2:  node examples/split-work/main.mjs host-2
@@ -23,7 +23,7 @@ export async function main({ etcd, args: [host], print, signal }) {
   await registration.close();
 }
 
-/** Everybody computes the same owner; a host that comes or goes moves only its own share. */
+/** Rendezvous hashing: all hosts compute the same owner, and a change moves only one host's share. */
 function owner(application, hosts) {
   const weight = (host) => createHash("md5").update(`${application} ${host}`).digest("hex");
   return [...hosts].sort((a, b) => (weight(a) < weight(b) ? -1 : 1))[0];
