@@ -134,3 +134,37 @@ test("readTransaction() takes a file whose last lines an editor has dropped", as
   assert.deepEqual(await read('mod("k") = "0"\n\nput k v'), { ...whole, failure: [] });
   await assert.rejects(read('mod("k") = "0"\n'), { message: "EOF", exitCode: 3 });
 });
+
+test("quoted strings may span lines, with LF or CRLF line endings", async () => {
+  const script = [
+    ...['value("a', 'b") = "c ', "", ' d" it\'s "ignored'],
+    ...["value(`k`) = `x", "y`", ""],
+    ...['put "k', '2" "first  ', "", 'second \\" \\\\', '" --prev-kv'],
+    ...["put it's 'x\\", "y'", "", "", ""],
+  ];
+  for (const lineEnding of ["\n", "\r\n"]) {
+    const { request } = await read(script.join(lineEnding));
+    const { compare, success } = pb.decodeTxnRequest(pb.encodeTxnRequest(request));
+    const pairs = [...compare, ...success.map(({ requestPut }) => requestPut!)];
+    assert.deepEqual(
+      pairs.map(({ key, value }) => [key, value]),
+      [
+        [bytes("a\nb"), bytes("c \n\n d")],
+        [bytes("k"), bytes("x\ny")],
+        [bytes("k\n2"), bytes('first  \n\nsecond " \\\n')],
+        [bytes("it's"), bytes("x\\\ny")],
+      ],
+    );
+    assert.equal(success[0]!.requestPut!.prevKv, true);
+  }
+});
+
+test("a missing closing quote is an error, even if a later statement has quotes", async () => {
+  for (const input of ['\nput a "x\n\n\n', '\nput a "x\nput b "y"\n\n\n']) {
+    assert.deepEqual(await refusal(input), {
+      message: 'unterminated quoted string: put a "x',
+      exitCode: 3,
+    });
+  }
+  assert.equal((await refusal('\nput a "x\\\ny"\n\n\n')).message, "invalid syntax");
+});

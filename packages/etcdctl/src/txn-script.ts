@@ -1,7 +1,7 @@
 /**
- * The text of a transaction: three sections of lines (comparisons, requests when they all hold,
- * requests otherwise), each ended by an empty line (docs/spec/etcdctl.md 9.4). In a saved file,
- * its end ends the requests too.
+ * Parses a transaction script (docs/spec/etcdctl.md 9.4): comparisons, success requests and failure
+ * requests. An empty line terminates each section. In a file, the end of the file also terminates the
+ * requests.
  */
 
 import { parseInt64, quotedEnd, quoteText, textToBytes, unquote, ValueError } from "@kvorum/base";
@@ -15,12 +15,13 @@ import {
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { delFlags, getFlags, putFlags } from "./flag-specs.ts";
 import { deleteRequest, putRequest, rangeRequest } from "./operations.ts";
+import { readStatement, type StatementKind } from "./txn-lines.ts";
 import { splitWords } from "./words.ts";
 
 /**
  * Reads a transaction from stdin.
  *
- * @param prompt - gets the title of each section before it is read
+ * @param prompt - called with the title of each section before it is read
  * @throws CommandError
  */
 export async function readTransaction(
@@ -29,22 +30,23 @@ export async function readTransaction(
     prompt: (title: string) => void;
     usage: (command: string) => string;
     /**
-     * Whether stdin is a file. Editors drop empty lines at its end, whereas a pipe that ends before
-     * the last empty line has lost its writer, and maybe half of the transaction.
+     * Whether stdin is a file. Editors drop trailing empty lines, but a pipe that closes before the
+     * last empty line may have lost part of the transaction.
      */
     isSavedFile: boolean;
   },
 ): Promise<Init<pb.TxnRequest>> {
   const compare: Init<pb.Compare>[] = [];
   options.prompt("compares:");
-  for (const line of section(terminal, () => false)) compare.push(parseComparison(line));
+  for (const line of section(terminal, "comparison", () => false))
+    compare.push(parseComparison(line));
   const branches: Init<pb.RequestOp>[][] = [];
-  // Before the first request, more than empty lines must be missing.
+  // A file that ends before its first request is truncated.
   let hasRequests = false;
   for (const branch of ["success", "failure"]) {
     options.prompt(`${branch} requests (get, put, del):`);
     const requests: Init<pb.RequestOp>[] = [];
-    for (const line of section(terminal, () => options.isSavedFile && hasRequests)) {
+    for (const line of section(terminal, "request", () => options.isSavedFile && hasRequests)) {
       hasRequests = true;
       requests.push(await parseRequest(line, terminal, options.usage));
     }
@@ -53,14 +55,17 @@ export async function readTransaction(
   return { compare, success: branches[0]!, failure: branches[1]! };
 }
 
-/** The lines up to an empty one, read one at a time. */
-function* section(terminal: Terminal, mayEnd: () => boolean): Iterable<string> {
+/** Yields the statements before the next empty line. */
+function* section(
+  terminal: Terminal,
+  kind: StatementKind,
+  mayEnd: () => boolean,
+): Iterable<string> {
   for (;;) {
     const line = terminal.readLine();
     if (line === null && !mayEnd()) throw invalidInput("EOF");
-    const trimmed = line?.trim() ?? "";
-    if (trimmed === "") return;
-    yield trimmed;
+    if (line === null || line.trim() === "") return;
+    yield readStatement(line, kind, () => terminal.readLine()).trim();
   }
 }
 
@@ -117,7 +122,7 @@ export function parseComparison(line: string): Init<pb.Compare> {
   }
 }
 
-/** What could be read, from the left; null for what could not. */
+/** Parses from left to right. The parts that could not be parsed are null. */
 function scanComparison(
   line: string,
   start: number,

@@ -1,0 +1,54 @@
+/** Joins the input lines of a transaction statement whose quoted strings contain line breaks. */
+
+import { quotedEnd } from "@kvorum/base";
+import { invalidInput } from "@kvorum/command-line";
+
+/** Matches a statement up to its first unclosed quote. */
+const beforeOpenQuote = {
+  // As in splitWords(), a quote only counts at the start of a word.
+  request: /^(?:\s+|"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*)*/s,
+  // Only the key and the value are strings. Text after the value is ignored.
+  comparison:
+    /^(?:[^"`]*(?:"(?:[^"\\]|\\.)*"|`[^`]*`)){2}.*|^[^"`]*(?:(?:"(?:[^"\\]|\\.)*"|`[^`]*`)[^"`]*)?/s,
+};
+
+export type StatementKind = keyof typeof beforeOpenQuote;
+
+/**
+ * Returns `firstLine`, extended by further lines until all of its quotes are closed. A line break in a
+ * string is always LF, whatever the line endings of the input.
+ *
+ * @throws CommandError if a quote is not closed
+ */
+export function readStatement(
+  firstLine: string,
+  kind: StatementKind,
+  readLine: () => string | null,
+): string {
+  const unterminated = () => invalidInput(`unterminated quoted string: ${firstLine.trim()}`);
+  let statement = firstLine;
+  for (;;) {
+    const start = beforeOpenQuote[kind].exec(statement)![0].length;
+    const quote = statement[start];
+    if (quote === undefined) return statement;
+    const lines = [statement.slice(start + 1)];
+    let rest: string | null = null;
+    while (rest === null) {
+      const line = readLine();
+      if (line === null) throw unterminated();
+      const end = quote === '"' ? quotedEnd(quote + line, 0) - 2 : line.indexOf(quote);
+      if (end >= 0) rest = line.slice(end + 1);
+      lines.push(end >= 0 ? line.slice(0, end) : line);
+    }
+    // A forgotten quote must not pair up with the opening quote of a later statement.
+    if (!/^(?:[\s)]|$)/.test(rest)) throw unterminated();
+    const content = lines.join("\n").replaceAll("\r\n", "\n");
+    const literal = quote === '"' ? escapeLineBreaks(content) : content;
+    statement = `${statement.slice(0, start)}${quote}${literal}${quote}${rest}`;
+  }
+}
+
+/** Go's double-quoted strings cannot contain a line break. One after a backslash stays invalid. */
+function escapeLineBreaks(content: string): string {
+  return content.replace(/\\.|\n/gs, (match) => (match === "\n" ? "\\n" : match));
+}
