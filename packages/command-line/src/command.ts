@@ -26,6 +26,8 @@ export interface Command {
   readonly choices?: readonly string[];
   /** One line, without a period. */
   readonly summary: string;
+  /** Extra lines for the help text. */
+  readonly notes?: string;
   readonly flags?: readonly FlagSpec[];
   /** Flags of a group that its subcommands inherit. */
   readonly groupFlags?: readonly FlagSpec[];

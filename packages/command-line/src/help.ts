@@ -16,7 +16,10 @@ export function helpText(path: readonly Command[]): string {
 /** What is to say of a command itself. */
 export function commandHelp(path: readonly Command[]): string {
   const command = path[path.length - 1]!;
-  return `NAME:\n\t${pathName(path.slice(1)) || command.name} - ${command.summary}\n\n${body(path)}`;
+  const name = pathName(path.slice(1)) || command.name;
+  const notes =
+    command.notes === undefined ? "" : `\nNOTES:\n${command.notes.replace(/^/gm, "\t")}\n`;
+  return `NAME:\n\t${name} - ${command.summary}\n\n${body(path)}${notes}`;
 }
 
 /** The `Usage:` block that follows a flag error. */

@@ -31,3 +31,4 @@ export { writeProductNote } from "./product-note.ts";
 export { Progress } from "./progress.ts";
 export { type Cell, tableText } from "./table.ts";
 export type { ChildResult, Terminal } from "./terminal.ts";
+export { unsupportedCommand } from "./unsupported-command.ts";

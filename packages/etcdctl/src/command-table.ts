@@ -3,7 +3,14 @@
  * on use, so that a command costs only what it needs at start.
  */
 
-import { bool, type Command, type FlagSpec, int, text } from "@kvorum/command-line";
+import {
+  bool,
+  type Command,
+  type FlagSpec,
+  int,
+  text,
+  unsupportedCommand,
+} from "@kvorum/command-line";
 import { restoreFlags } from "@kvorum/etcdutl/restore-flags";
 import { consistencyFlag, delFlags, getFlags, putFlags, watchFlags } from "./flag-specs.ts";
 
@@ -26,6 +33,7 @@ const rangeFlags: readonly FlagSpec[] = [
 export const root: Command = {
   name: "etcdctl",
   summary: "A simple command line client for etcd3.",
+  notes: "Set ETCDCTL_API=2 for the v2 API. Its keys are separate from the v3 keys.",
   subcommands: [
     {
       name: "get",
@@ -91,7 +99,10 @@ export const root: Command = {
     {
       name: "defrag",
       summary: "Defragments the storage of the etcd members with given endpoints",
-      flags: [endpointCluster],
+      flags: [
+        endpointCluster,
+        text("data-dir", "defragment the data directory of a stopped member"),
+      ],
       load: async () => (await import("./commands/defrag.ts")).run,
     },
     {
@@ -228,13 +239,13 @@ export const root: Command = {
           summary:
             "Restores a snapshot to a data directory; the same as 'etcdutl snapshot restore'",
           flags: restoreFlags,
-          load: async () => (await import("./commands/offline-snapshot.ts")).runOffline,
+          load: async () => (await import("./commands/offline.ts")).runOffline,
         },
         {
           name: "status",
           positionals: "<filename>",
           summary: "Prints what a snapshot file holds; the same as 'etcdutl snapshot status'",
-          load: async () => (await import("./commands/offline-snapshot.ts")).runOffline,
+          load: async () => (await import("./commands/offline.ts")).runOffline,
         },
       ],
     },
@@ -472,6 +483,10 @@ export const root: Command = {
         },
       ],
     },
+    unsupportedCommand(
+      "migrate",
+      "'etcdctl migrate' (v2 keys to v3) is not supported. Kvorum serves v2 keys as they are: use ETCDCTL_API=2. To change the storage version, use 'etcdutl migrate'",
+    ),
     {
       name: "__complete",
       summary: "Lists what may follow on a command line, for completion scripts",

@@ -269,3 +269,16 @@ test("run() leaves the value of a flag to the shell's completion", async () => {
   assert.equal((await runWords(["__complete", "--cacert", "ca"])).stdout, ":0\n");
   assert.match((await runWords(["__complete", "--debug", "mem"])).stdout, /^member\t.*\n:4\n$/);
 });
+
+test("help mentions the v2 API", async () => {
+  assert.match((await runWords(["help"])).stdout, /ETCDCTL_API=2/);
+});
+
+test("offline commands of etcdctl 3.4 run in etcdutl or name their replacement", async () => {
+  const defrag = await runWords(["defrag", "--data-dir", "no-such-dir"]);
+  assert.equal(defrag.exit, 1);
+  assert.match(defrag.stderr, /^Error: Failed to defragment etcd data\[no-such-dir\]/);
+  const migrate = await runWords(["migrate", "--data-dir=d", "--no-ttl"]);
+  assert.equal(migrate.exit, 4);
+  assert.match(migrate.stderr, /use 'etcdutl migrate'/);
+});

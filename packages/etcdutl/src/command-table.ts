@@ -1,6 +1,6 @@
 /** Every command with its flags. Implementations load on use. */
 
-import { bool, type Command, int, text } from "@kvorum/command-line";
+import { bool, type Command, int, text, unsupportedCommand } from "@kvorum/command-line";
 import { globalFlags } from "./global-flags.ts";
 import { restoreFlags, statusFlags } from "./restore/restore-flags.ts";
 
@@ -79,6 +79,14 @@ export const root: Command = {
       summary: "Generate completion script",
       load: async () => (await import("./commands/completion.ts")).run,
     },
+    unsupportedCommand(
+      "backup",
+      "'etcdutl backup' was removed in etcd 3.6. Use 'etcdctl backup --with-v3' with the same flags, or 'etcdctl snapshot save'",
+    ),
+    unsupportedCommand(
+      "check",
+      "'etcdutl check v2store' is not needed, because Kvorum keeps v2 data. To list it, use 'etcdctl ls --recursive /'",
+    ),
     {
       name: "__complete",
       summary: "Lists what may follow on a command line, for completion scripts",

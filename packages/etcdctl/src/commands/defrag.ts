@@ -7,6 +7,7 @@ import { clusterEndpoints, withSession } from "../session.ts";
 /** `defrag`: one endpoint after the other, whatever happens to one of them. */
 export async function run(call: CommandCall): Promise<number> {
   const { flags, terminal } = call;
+  if (flags.isChanged("data-dir")) return await (await import("./offline.ts")).defragOffline(call);
   const isCluster = flags.bool("cluster");
   return await withSession(
     call,

@@ -121,6 +121,16 @@ async function change(call: Call, key: string, options: Change): Promise<number>
   });
   const isQuiet = isSilent || (method === "DELETE" && response.prevNode?.dir === true);
   if (format !== "simple" || !isQuiet) printResponse(terminal, format, response);
+  // Without ETCDCTL_API=2, `get` uses the v3 API and would print nothing for this key.
+  if (
+    form?.["value"] !== undefined &&
+    terminal.isInteractive &&
+    terminal.env["ETCDCTL_API"] !== "2"
+  ) {
+    terminal.writeError(
+      "Note: this is a v2 key. Read it with 'ETCDCTL_API=2 etcdctl get', or use 'etcdctl put' for v3 keys.\n",
+    );
+  }
   return ExitCode.Success;
 }
 

@@ -1,7 +1,4 @@
-/**
- * `snapshot restore` and `snapshot status`, which scripts for etcd before 3.6 still call here: they
- * belong to etcdutl, which does the work and prints what it would.
- */
+/** Offline commands that scripts for etcd before 3.6 run with etcdctl. etcdutl implements them. */
 
 import type { CommandCall } from "@kvorum/command-line";
 import { run } from "@kvorum/etcdutl";
@@ -24,4 +21,9 @@ function valueText({ flags }: CommandCall, name: string): string {
   if (type === "list") return flags.list(name).join(",");
   if (type === "bool") return String(flags.bool(name));
   return type === "uint" ? String(flags.int(name)) : flags.string(name);
+}
+
+/** `defrag --data-dir <dir>` */
+export async function defragOffline({ flags, terminal }: CommandCall): Promise<number> {
+  return await run(["defrag", `--data-dir=${flags.string("data-dir")}`], terminal);
 }
