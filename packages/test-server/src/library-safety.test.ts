@@ -50,6 +50,7 @@ scenario("options that change a call are rejected, and others warn once", async 
     [() => etcd.put("k", "v", bad(60)), /must be an object/],
     [() => etcd.watch("p/", bad({ prefix: true })), /\{ prefix: "p\/" \}/],
     [() => new Etcd(bad({ hosts: server.url })), /"endpoints"/],
+    [() => new Etcd({ endpoints: server.url, tls: { ca: "certs/ca.pem" } }), /PEM/],
     [() => etcd.delete("p/", bad({ recursive: true })), /deleteAll/],
     [() => etcd.list({}, bad({ sort: { by: "key", order: "desc" } })), /"descending"/],
     [() => etcd.watch("k", bad({ only: "PUT" })), /"put"/],
