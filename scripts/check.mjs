@@ -148,7 +148,11 @@ const bannedInPure = [
 const timedByPorts = new Set(["http2", "names", "peer", "client", "member", "server"]);
 const timerPort = "base/src/system/index.ts";
 /** What the published package needs beside its bundles stands in the root's manifest. */
-const published = JSON.parse(readFileSync(join(root, "package.json"), "utf8")).dependencies;
+const published = dependenciesOf(JSON.parse(readFileSync(join(root, "package.json"), "utf8")));
+
+function dependenciesOf(manifest) {
+  return { ...manifest.dependencies, ...manifest.optionalDependencies };
+}
 
 const findings = [];
 const report = (file, message) => findings.push(`${relative(root, file)}: ${message}`);
@@ -201,10 +205,10 @@ for (const name of readdirSync(join(root, "packages"))) {
     continue;
   }
   const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
-  const declared = new Set(Object.keys(manifest.dependencies ?? {}));
+  const declared = new Set(Object.keys(dependenciesOf(manifest)));
   const declaredDev = new Set(Object.keys(manifest.devDependencies ?? {}));
   if (!existsSync(join(folder, "README.md"))) report(folder, "no README.md");
-  for (const [dependency, version] of Object.entries(manifest.dependencies ?? {})) {
+  for (const [dependency, version] of Object.entries(dependenciesOf(manifest))) {
     const isOutside = !dependency.startsWith("@kvorum/") && !testOnly.has(name);
     if (isOutside && published[dependency] !== version) {
       report(join(root, "package.json"), `lacks ${dependency} ${version} of packages/${name}`);

@@ -1,4 +1,4 @@
-// What runs the image of a release: the Helm chart, packed, a compose file and the Containerfile.
+// The files that deploy the image: the packed Helm chart, the Compose file and the Containerfile.
 
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -7,7 +7,7 @@ import { gzip, writeTar } from "./tar.mjs";
 
 /** Returns the paths of the files. */
 export function packDeployment({ folder, work, version }) {
-  // Helm wants the chart's name at the top.
+  // Helm requires the top directory to have the chart's name.
   const chart = join(work, "kvorum");
   cpSync(join(root, "deploy", "chart"), chart, { recursive: true });
   const manifest = join(chart, "Chart.yaml");

@@ -1,13 +1,12 @@
-// A container image as an OCI archive, made without a container engine: Debian's C library and busybox
-// for a shell, and the installation. deploy/Containerfile builds the like where an engine exists.
+// Builds a container image as an OCI archive without a container engine: Debian's C library, BusyBox for
+// a shell, and the installation. deploy/Containerfile builds an equivalent image with an engine.
 //
-// Needs mmdebstrap, which fetches and unpacks Debian's packages, for other processors too.
+// Requires mmdebstrap, which downloads and unpacks Debian packages for any architecture.
 // `docker load`, `podman load` and `skopeo copy oci-archive:...` read the result.
 
 import { createHash } from "node:crypto";
 import {
   chmodSync,
-  cpSync,
   mkdirSync,
   readFileSync,
   rmSync,
@@ -17,26 +16,27 @@ import {
 } from "node:fs";
 import { basename, join } from "node:path";
 import { output } from "../setup.mjs";
-import { architectures } from "./installation.mjs";
+import { architectures, commands } from "./installation.mjs";
 import { gzip, releaseTime, writeTar } from "./tar.mjs";
 
 const SUITE = "bookworm";
 const PACKAGES = ["base-files", "busybox-static", "libc6", "libgcc-s1", "libstdc++6", "netbase"];
-/** Of the machine that makes the image, or of no use in it. */
-const LEFT_OUT = ["dev", "etc/apt", "etc/hostname", "etc/resolv.conf", "usr/share/man"];
-/** What one wants to have when something is wrong. */
+/** Files that describe the build host or are not needed in the image. */
+const EXCLUDED = ["dev", "etc/apt", "etc/hostname", "etc/resolv.conf", "usr/share/man"];
+/** BusyBox commands for troubleshooting. */
 const TOOLS =
   "sh awk cat chmod chown cp cut date df dirname du env find free grep gunzip gzip head hostname id " +
   "kill less ls mkdir more mv netstat nslookup ping printenv ps pwd readlink rm rmdir sed sleep sort " +
   "stat su sync tail tar tee top touch tr uname vi wc wget which xargs";
-const PLACE = "opt/kvorum";
+const PREFIX = "opt/kvorum";
 const DATA = "var/lib/etcd";
 
-/** What a container runtime needs to know; deploy/Containerfile says the same. */
+/** The runtime configuration. Keep it in sync with deploy/Containerfile. */
 const settings = {
   Env: ["PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"],
   Cmd: ["/usr/local/bin/etcd"],
-  WorkingDir: `/${DATA}`,
+  // As in etcd's images, so that `docker exec -it NAME bin/sh` works.
+  WorkingDir: "/",
   ExposedPorts: { "2379/tcp": {}, "2380/tcp": {} },
 };
 
@@ -45,12 +45,16 @@ export function packImage({ installation, folder, arch, work, version }) {
   mkdirSync(rootfs);
   writeDebian(rootfs, architectures[arch], work);
   writeUsers(rootfs);
-  cpSync(installation, join(rootfs, PLACE), { recursive: true, verbatimSymlinks: true });
+  mkdirSync(join(rootfs, "opt"), { recursive: true });
+  // Unlike fs.cpSync(), this preserves the hard links.
+  output("cp", ["-a", installation, join(rootfs, PREFIX)]);
+  // The commands resolve relative paths against this directory (executable/main.cjs).
+  writeFileSync(join(rootfs, PREFIX, "lib/workdir"), `/${DATA}\n`);
   mkdirSync(join(rootfs, "usr/local/bin"), { recursive: true });
-  for (const command of ["etcd", "etcdctl", "etcdutl"]) {
-    symlinkSync(`/${PLACE}/${command}`, join(rootfs, "usr/local/bin", command));
+  for (const command of commands) {
+    symlinkSync(`/${PREFIX}/${command}`, join(rootfs, "usr/local/bin", command));
   }
-  // Whoever the container runs as may keep a member's data here.
+  // Writable for any user that the container runs as.
   mkdirSync(join(rootfs, DATA), { recursive: true });
   chmodSync(join(rootfs, DATA), 0o1777);
 
@@ -67,10 +71,10 @@ function writeDebian(rootfs, architecture, work) {
   const options = [`--architectures=${architecture}`, `--include=${PACKAGES.join()}`];
   output("mmdebstrap", ["--variant=extract", "--quiet", ...options, SUITE, tar]);
   output("tar", ["-xf", tar, "-C", rootfs, "--no-same-owner", "--exclude=./dev/*"]);
-  for (const path of LEFT_OUT) rmSync(join(rootfs, path), { recursive: true, force: true });
+  for (const path of EXCLUDED) rmSync(join(rootfs, path), { recursive: true, force: true });
   mkdirSync(join(rootfs, "dev"));
   for (const tool of TOOLS.split(" ")) symlinkSync("busybox", join(rootfs, "bin", tool));
-  // Where scripts look for it.
+  // For scripts that start with `#!/usr/bin/env`.
   symlinkSync("/bin/busybox", join(rootfs, "usr/bin/env"));
 }
 
@@ -80,7 +84,7 @@ function writeUsers(rootfs) {
   writeFileSync(join(rootfs, "etc/group"), "root:x:0:\nnogroup:x:65534:\n");
 }
 
-/** Files by their digests, as the image specification of the Open Container Initiative wants. */
+/** An OCI image layout: a directory of blobs that are named by their digests. */
 class ImageLayout {
   constructor(folder) {
     this.folder = folder;
@@ -107,13 +111,13 @@ class ImageLayout {
     const name = `kvorum:${version}`;
     const annotations = {
       "org.opencontainers.image.ref.name": version,
-      // What Docker and Podman call the image; without it, that is the version alone.
+      // The image name for Docker and Podman, which would otherwise use only the version.
       "io.containerd.image.name": `docker.io/library/${name}`,
     };
     const entry = { ...manifest, annotations, platform: { architecture, os: "linux" } };
     this.#file("oci-layout", { imageLayoutVersion: "1.0.0" });
     this.#file("index.json", { schemaVersion: 2, manifests: [entry] });
-    // What engines older than the specification read.
+    // For engines that predate the OCI specification.
     const pathOf = ({ digest }) => `blobs/${digest.replace(":", "/")}`;
     const older = { Config: pathOf(config), RepoTags: [name], Layers: layers.map(pathOf) };
     this.#file("manifest.json", [older]);

@@ -1,113 +1,105 @@
-// An installation that needs nothing of the machine but the C library: the commands at the top, and
-// below lib/ the npm package, the packages it needs, and Node.js.
+// A self-contained installation, which needs only the C library. The commands are at the top, as hard
+// links to a single executable. lib/ contains the npm package and its dependencies.
 
-import { createHash } from "node:crypto";
 import {
-  chmodSync,
   cpSync,
+  existsSync,
+  linkSync,
   mkdirSync,
-  readdirSync,
   readFileSync,
   renameSync,
   rmSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { output, root } from "../setup.mjs";
-import { packNpm } from "./npm-package.mjs";
+import { fetchNode, writeExecutable } from "./single-executable.mjs";
 
-const { commands } = createRequire(import.meta.url)("../../bin/launch.cjs");
+export const { commands } = createRequire(import.meta.url)("../../bin/launch.cjs");
 
-/** As Node.js calls processors, and as etcd's releases do. */
+/** Maps Node's architecture names to those of etcd's releases. */
 export const architectures = { x64: "amd64", arm64: "arm64" };
 
-const readJson = (path) => JSON.parse(readFileSync(join(root, path), "utf8"));
+const ADDONS = [
+  "@koromix/koffi-linux-ARCH",
+  "@lmdb/lmdb-linux-ARCH",
+  "@node-rs/bcrypt-linux-ARCH-gnu",
+  "@node-rs/crc32-linux-ARCH-gnu",
+];
 
-/** Fills an empty folder. `work` is for files on the way. */
-export function writeInstallation(folder, arch, work) {
+const readJson = (path) => JSON.parse(readFileSync(path, "utf8"));
+
+/**
+ * Fills the empty directory `folder`.
+ * @param options.tarball - the npm package
+ * @param options.work - a directory for temporary files
+ */
+export function writeInstallation({ folder, tarball, arch, work }) {
   const lib = join(folder, "lib");
   mkdirSync(lib);
-  output("tar", ["-xzf", packNpm(work), "-C", lib, "--strip-components=1"]);
-  installPackages(lib, arch);
-  writeRuntime(lib, arch, work);
-  for (const command of commands) {
-    const path = join(folder, command);
-    writeFileSync(path, wrapper(command));
-    chmodSync(path, 0o755);
-  }
-  const read = ["ARCHITECTURE.md", "LICENSE", "docs", "examples", "man", "packages"];
-  for (const name of read) renameSync(join(lib, name), join(folder, name));
+  output("tar", ["-xzf", tarball, "-C", lib, "--strip-components=1"]);
+  installDependencies({ lib, arch, work });
+  const manuals = ["ARCHITECTURE.md", "LICENSE", "docs", "examples", "man", "packages"];
+  for (const name of manuals) renameSync(join(lib, name), join(folder, name));
   rmSync(join(lib, "README.md"));
   cpSync(join(root, "deploy", "archive"), folder, { recursive: true });
   writeCompletions(join(folder, "completions"));
+  // Resolves `import ... from "kvorum"` in the examples.
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync("../lib", join(folder, "node_modules", "kvorum"));
+
+  const executable = join(lib, "node");
+  writeExecutable({ path: executable, lib, arch, work });
+  for (const command of commands) linkSync(executable, join(folder, command));
+  cpSync(join(fetchNode(arch, work), "LICENSE"), join(lib, "node.LICENSE"));
 }
 
-/** The versions of the lockfile, with the binaries of another processor if need be. */
-function installPackages(lib, arch) {
-  const { name, version, dependencies } = readJson("package.json");
-  const lock = readJson("package-lock.json");
-  const isNeeded = ([path, { dev, link }]) => path.startsWith("node_modules/") && !dev && !link;
-  const needed = Object.fromEntries(Object.entries(lock.packages).filter(isNeeded));
-  const manifest = { name, version, dependencies };
-  const packages = { "": manifest, ...needed };
-  const published = readFileSync(join(lib, "package.json"));
-  writeFileSync(join(lib, "package.json"), JSON.stringify(manifest));
-  writeFileSync(join(lib, "package-lock.json"), JSON.stringify({ ...lock, packages }));
+/** Returns the entries of the lockfile that the dependencies of `manifest` resolve to, recursively. */
+function lockedDependencies(manifest, lock) {
+  const found = new Map([["", manifest]]);
+  // Iterating over a Map also visits the entries that are added during the loop.
+  for (const [path, { dependencies, optionalDependencies }] of found) {
+    for (const name of Object.keys({ ...dependencies, ...optionalDependencies })) {
+      const parents = path.split("/node_modules/");
+      const nested = parents.map((_, i) => parents.slice(0, i + 1).join("/node_modules/"));
+      const match = [...nested.reverse().map((parent) => `${parent}/`), ""]
+        .map((prefix) => `${prefix}node_modules/${name}`)
+        .find((candidate) => Object.hasOwn(lock.packages, candidate));
+      if (match !== undefined) found.set(match, lock.packages[match]);
+    }
+  }
+  return Object.fromEntries(found);
+}
+
+/** Installs the versions in the lockfile, with the binaries for `arch`. */
+function installDependencies({ lib, arch, work }) {
+  const published = readJson(join(lib, "package.json"));
+  const { name, version, dependencies, optionalDependencies, bundleDependencies } = published;
+  const manifest = { name, version, dependencies, optionalDependencies };
+  for (const bundled of bundleDependencies) delete optionalDependencies[bundled];
+  const lock = readJson(join(root, "package-lock.json"));
+  const project = join(work, `dependencies-${arch}`);
+  mkdirSync(project);
+  writeFileSync(join(project, "package.json"), JSON.stringify(manifest));
+  const packages = lockedDependencies(manifest, lock);
+  writeFileSync(join(project, "package-lock.json"), JSON.stringify({ ...lock, packages }));
   const platform = ["--os=linux", `--cpu=${arch}`, "--libc=glibc"];
-  output("npm", ["ci", "--omit=dev", "--ignore-scripts", ...platform], { cwd: lib });
-  writeFileSync(join(lib, "package.json"), published);
-  for (const file of ["package-lock.json", "node_modules/.package-lock.json"]) {
-    rmSync(join(lib, file));
-  }
-  rmSync(join(lib, "node_modules", ".bin"), { recursive: true });
-  // Brings its binaries for all platforms.
-  const prebuilds = join(lib, "node_modules", "fs-native-extensions", "prebuilds");
-  for (const other of readdirSync(prebuilds)) {
-    if (other !== `linux-${arch}`) rmSync(join(prebuilds, other), { recursive: true });
-  }
-}
+  const options = ["--ignore-scripts", "--prefer-offline", "--no-audit", ...platform];
+  output("npm", ["ci", ...options], { cwd: project });
 
-/** Node.js as the npm registry has it, checked against the digest in runtime.json. */
-function writeRuntime(lib, arch, work) {
-  const { version, integrity } = readJson("scripts/release/runtime.json");
-  const wanted = `node-linux-${arch}@${version}`;
-  const [{ filename }] = JSON.parse(
-    output("npm", ["pack", "--json", "--prefer-offline", "--pack-destination", work, wanted]),
+  // Files that are never loaded: sources, declarations, and binaries for other platforms or ABIs.
+  const unused = new RegExp(
+    `/\\.(bin|package-lock\\.json)$|\\.([cm]?ts|map|bare|c|h)$|/README\\.md$|musl|node\\.abi\\d+\\.|/prebuilds/(?!linux-${arch}(/|$))`,
   );
-  const tarball = join(work, filename);
-  const digest = createHash("sha512").update(readFileSync(tarball)).digest("base64");
-  if (`sha512-${digest}` !== integrity[arch]) throw new Error(`${wanted} has another digest`);
-  const files = ["package/bin/node", "package/LICENSE"];
-  output("tar", ["-xzf", tarball, "-C", work, ...files]);
-  renameSync(join(work, files[0]), join(lib, "node"));
-  renameSync(join(work, files[1]), join(lib, "node.LICENSE"));
-}
-
-/** Starts a command of the package as its own file does, but with the Node.js beside it. */
-function wrapper(command) {
-  const published = readFileSync(join(root, "bin", command), "utf8");
-  const line = /^':' \/\/; (.*)$/m.exec(published)?.[1] ?? 'exec node "$0" "$@"';
-  const start = line
-    .replace("exec node", 'exec "$here/lib/node"')
-    .replace('"$0"', `"$here/lib/bin/${command}"`);
-  return `#!/bin/sh
-# Works from any directory and through symbolic links; the process keeps its id.
-self=$0
-while [ -L "$self" ]; do
-  target=$(readlink "$self")
-  case $target in
-    /*) self=$target ;;
-    *) self=$(dirname "$self")/$target ;;
-  esac
-done
-here=$(dirname "$self")
-if [ ! -x "$here/lib/node" ]; then
-  echo "${command}: $here/lib is missing; link to this file instead of copying it" >&2
-  exit 1
-fi
-${start}
-`;
+  const modules = join(project, "node_modules");
+  const filter = (path) => !unused.test(path.slice(modules.length));
+  cpSync(modules, join(lib, "node_modules"), { recursive: true, filter });
+  // npm skips an optional dependency that it fails to download.
+  for (const addon of ADDONS.map((one) => one.replace("ARCH", arch))) {
+    if (!existsSync(join(modules, addon))) throw new Error(`npm did not install ${addon}`);
+  }
 }
 
 function writeCompletions(folder) {

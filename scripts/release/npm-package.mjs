@@ -1,5 +1,4 @@
-// The npm package as it is published: what `files` names, manual pages, and a manifest without the
-// parts that only a checkout needs.
+// The npm packages as they are published: `kvorum` and the client-only `kvorum-client`.
 
 import {
   cpSync,
@@ -10,31 +9,62 @@ import {
   rmSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { writeDeclarations } from "../declarations.mjs";
 import { output, root } from "../setup.mjs";
+import { removeInstallScripts } from "./install-scripts.mjs";
 
-/** Writes the tarball to a folder; returns its path. The same tree gives the same bytes. */
-export function packNpm(folder) {
-  const stage = mkdtempSync(join(tmpdir(), "kvorum-npm-"));
-  try {
-    const listed = output("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"]);
-    for (const { path } of JSON.parse(listed)[0].files) {
-      cpSync(join(root, path), join(stage, path), { recursive: true });
-    }
-    const manifest = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
-    for (const key of ["workspaces", "scripts", "devDependencies"]) delete manifest[key];
-    manifest.files.push("man");
-    manifest.man = writeManPages(join(stage, "man"));
-    writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
-    const packed = output("npm", ["pack", "--json", "--pack-destination", folder], { cwd: stage });
-    return join(folder, JSON.parse(packed)[0].filename);
-  } finally {
-    rmSync(stage, { recursive: true, force: true });
-  }
+const readManifest = () => JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+
+/** Packs the directory `stage` into `folder` and returns the path. The output is reproducible. */
+function pack({ stage, manifest, folder }) {
+  writeFileSync(join(stage, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
+  const packed = output("npm", ["pack", "--json", "--pack-destination", folder], { cwd: stage });
+  rmSync(stage, { recursive: true });
+  return join(folder, JSON.parse(packed)[0].filename);
 }
 
-/** Returns their paths in the package. */
+/** `kvorum`: the `files` of the root manifest and the man pages, without what only a checkout needs. */
+export function packNpm({ folder, work }) {
+  const stage = mkdtempSync(join(work, "npm-"));
+  const listed = output("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"]);
+  for (const { path } of JSON.parse(listed)[0].files) {
+    cpSync(join(root, path), join(stage, path), { recursive: true });
+  }
+  const manifest = readManifest();
+  for (const key of ["workspaces", "scripts", "devDependencies"]) delete manifest[key];
+  manifest.files.push("man");
+  manifest.man = writeManPages(join(stage, "man"));
+  removeInstallScripts(manifest, stage);
+  return pack({ stage, manifest, folder });
+}
+
+/** `kvorum-client`: the main entry point of `kvorum`, with no dependencies, scripts or commands. */
+export function packClient({ folder, work }) {
+  const stage = mkdtempSync(join(work, "client-"));
+  for (const path of ["LICENSE", "dist/client.cjs", "dist/client.mjs"]) {
+    cpSync(join(root, path), join(stage, path));
+  }
+  cpSync(join(root, "deploy/client/README.md"), join(stage, "README.md"));
+  writeDeclarations(["library/dist/index"], join(stage, "dist/types"));
+  const { version, keywords, license, type, engines, main, types, exports } = readManifest();
+  const manifest = {
+    name: "kvorum-client",
+    version,
+    description: "An etcd v3 client with locks, elections and queues, and no dependencies",
+    keywords,
+    license,
+    type,
+    engines,
+    main,
+    types,
+    exports: { ".": exports["."], "./package.json": "./package.json" },
+    files: ["dist"],
+  };
+  return pack({ stage, manifest, folder });
+}
+
+/** Returns the paths of the pages within the package. */
 function writeManPages(folder) {
   mkdirSync(folder);
   output(process.execPath, [join(root, "scripts/release/man-pages.mjs"), folder]);

@@ -1,16 +1,19 @@
-// Archives whose bytes depend on nothing but names, modes and contents. Needs GNU tar.
+// Reproducible archives: their bytes depend only on names, modes and contents. Requires GNU tar.
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { output } from "../setup.mjs";
+import { output, root } from "../setup.mjs";
 
-/** Seconds since 1970 that every file of a release bears: SOURCE_DATE_EPOCH or the commit's. */
+/** The Unix time of every file in a release: SOURCE_DATE_EPOCH, the commit time, or the current time. */
 export function releaseTime() {
   const given = process.env["SOURCE_DATE_EPOCH"];
-  return given ?? output("git", ["log", "-1", "--format=%ct"]).trim();
+  if (given !== undefined) return given;
+  if (!existsSync(join(root, ".git"))) return String(Math.floor(Date.now() / 1000));
+  return output("git", ["log", "-1", "--format=%ct"]).trim();
 }
 
-/** Writes what is in a folder, or only some entries of it, to a tar file, all owned by root. */
+/** Writes `entries` of `folder` to a tar file, owned by root, and returns its path. */
 export function writeTar(file, folder, entries = ["."]) {
   const order = ["--sort=name", "--format=gnu", `--mtime=@${releaseTime()}`];
   const owner = ["--owner=0", "--group=0", "--numeric-owner"];
@@ -18,7 +21,7 @@ export function writeTar(file, folder, entries = ["."]) {
   return file;
 }
 
-/** Compresses a file; returns the path of the result. */
+/** Compresses a file and returns the path of the result. */
 export function gzip(file, target = `${file}.gz`) {
   writeFileSync(target, gzipSync(readFileSync(file)));
   return target;

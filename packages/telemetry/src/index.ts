@@ -1,4 +1,6 @@
 /** Logs, metrics and words to service managers, for every package that has something to say. */
+
+export { type Koffi, loadKoffi } from "./koffi.ts";
 export type { LogFields, LogFormat } from "./logging/fields.ts";
 export { Logger, type LogLevel, parseLogLevel } from "./logging/logger.ts";
 export { isFileOutput, LogOutputError, openLogOutputs } from "./logging/outputs.ts";

@@ -4,8 +4,8 @@
  * called, through a package that is loaded when the first datagram goes out.
  */
 
-import { createRequire } from "node:module";
 import { getSystemErrorMap } from "node:util";
+import { loadKoffi } from "./koffi.ts";
 
 /** The C library's functions, and the error that the last one left. */
 interface SocketCalls {
@@ -63,7 +63,8 @@ export function sendDatagram(path: string, text: string): string | null {
 }
 
 function loadCalls(): SocketCalls {
-  const koffi = createRequire(import.meta.url)("koffi") as typeof import("koffi");
+  const koffi = loadKoffi();
+  if (koffi instanceof Error) throw koffi;
   const library = koffi.load(null);
   return {
     socket: library.func("int socket(int, int, int)"),

@@ -1,11 +1,10 @@
 /** Calls of the C library that Node has no way to: locked memory, time slices, shared ports. */
 
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import { isIP, isIPv6 } from "node:net";
 import { getSystemErrorMap } from "node:util";
+import { type Koffi, loadKoffi } from "@kvorum/telemetry";
 
-type Koffi = typeof import("koffi");
 type Call = (...values: readonly unknown[]) => number;
 
 /** A call of the C library failed, or the system has none that we know. */
@@ -22,7 +21,9 @@ class Library {
     if (process.platform !== "linux") {
       throw new SystemCallError(`${what}: not supported on ${process.platform}`);
     }
-    this.#koffi = createRequire(import.meta.url)("koffi") as Koffi;
+    const koffi = loadKoffi();
+    if (koffi instanceof Error) throw new SystemCallError(`${what}: ${koffi.message}`);
+    this.#koffi = koffi;
     this.#library = this.#koffi.load(null);
   }
 

@@ -6,7 +6,7 @@
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { chmodSync, mkdirSync, readFileSync } from "node:fs";
+import { chmodSync, existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
 import { skipWithout } from "../process/programs.ts";
@@ -76,6 +76,26 @@ exec setpriv --reuid ${NOBODY} --regid ${NOBODY} --clear-groups sh -c "$3"`;
   assert.match(runApart(script, repositoryRoot, folder, SESSION), PRINTED);
 });
 
+test("each command of the archive works after it is moved alone", { skip }, () => {
+  const folder = unpack(archive, "moved");
+  const script = `
+mount -t tmpfs none "$1" && mount -t tmpfs -o noexec none /var/tmp && cd "$2"
+for name in etcd etcdctl etcdutl; do mkdir $name && mv kvorum-*/$name $name/; done
+rm -r kvorum-* && mkdir data && chown ${NOBODY} data && cd data
+export PATH=$2/etcd:$2/etcdctl:$2/etcdutl:/usr/bin:/bin TMPDIR=$PWD
+exec setpriv --reuid ${NOBODY} --regid ${NOBODY} --clear-groups sh -c "$3"`;
+  assert.match(runApart(script, repositoryRoot, folder, SESSION), PRINTED);
+});
+
+test("the archive's examples run with the included Node.js", { skip }, () => {
+  const script = `
+mount -t tmpfs none "$1" && cd "$2"/kvorum-*
+./etcd 2> log &
+./etcdctl --dial-timeout 60s --command-timeout 60s put /cron/jobs/job1 from-etcdctl
+lib/node examples/first-steps/main.mjs prefix`;
+  assert.match(runApart(script, repositoryRoot, unpack(archive, "examples")), /from-etcdctl/);
+});
+
 test("the image has the commands, a shell and a place for data of any user", { skip }, () => {
   const layout = unpack(image, "layout");
   const read = (path: string) => JSON.parse(readFileSync(join(layout, path), "utf8"));
@@ -93,4 +113,6 @@ mount --rbind /dev "$1/dev" && mount -t proc none "$1/proc"
 exec chroot --userspec ${NOBODY}:${NOBODY} "$1" /usr/bin/env "$2" /bin/sh -c "cd $3; $4"`;
   const printed = runApart(script, rootfs, config.Env[0], config.WorkingDir, SESSION);
   assert.match(printed, PRINTED);
+  assert.ok(existsSync(join(rootfs, config.WorkingDir, "bin/busybox")), "bin/sh must resolve");
+  assert.ok(existsSync(join(rootfs, "var/lib/etcd/default.etcd/member")), "the data moved");
 });

@@ -13,6 +13,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  statSync,
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
@@ -26,7 +27,14 @@ import { TemporaryDirectory } from "../process/temporary-directory.ts";
  * Judges of the package's shape, and runners of its users' tests; versions are pinned so that a new
  * opinion cannot fail a build.
  */
-const TOOLS = ["publint@0.3.25", "@arethetypeswrong/cli@0.18.5", "vitest@4.1.12", "jest@30.5.2"];
+const TOOLS = [
+  "publint@0.3.25",
+  "@arethetypeswrong/cli@0.18.5",
+  "vitest@4.1.12",
+  "jest@30.5.2",
+  "pnpm@12.30.1",
+  "yarn@1.22.22",
+];
 
 /** A busy machine starts members slowly. */
 const WAITING = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
@@ -179,6 +187,105 @@ test("the test server works in node:test, vitest and jest", () => {
   const vitest = ["run", "--dir", "vitest"];
   assert.match(run(commandOf(project, "vitest"), vitest, project), /1 passed/);
   run(commandOf(project, "jest"), ["--rootDir", "jest"], project);
+});
+
+const clientTarball = once(() => {
+  const release = join(repositoryRoot, "scripts/release/main.mjs");
+  return run(process.execPath, [release, "client", "--out", directory.path], "/").trim();
+});
+
+/** Passes a client of the test server to a recipe of kvorum-client. */
+const BOTH_PACKAGES = `
+import { startEtcd } from "kvorum/testing";
+import { Etcd, Mutex } from "kvorum-client";
+void startEtcd().then(async (server) => {
+  const etcd = server.client();
+  await new Mutex(etcd, "lock").run(() => etcd.put("key", "value"));
+  console.log(etcd instanceof Etcd, await etcd.get("key"));
+  await server.stop();
+});
+`;
+
+test("kvorum-client is small, self-contained and can be bundled in both formats", () => {
+  const project = emptyProject("client-only");
+  npmInstall(project, clientTarball());
+  const modules = join(project, "node_modules");
+  assert.deepEqual(readdirSync(modules).sort(), [".package-lock.json", "kvorum-client"]);
+  let bytes = 0;
+  for (const name of readdirSync(modules, { recursive: true, encoding: "utf8" })) {
+    const path = join(modules, name);
+    if (statSync(path).isFile()) bytes += statSync(path).size;
+    if (name.endsWith(".d.ts")) assert.doesNotMatch(readFileSync(path, "utf8"), /@internal/, name);
+  }
+  assert.ok(bytes < 1_000_000, `${bytes} bytes`);
+
+  const source =
+    'import { Etcd } from "kvorum-client"; new Etcd("127.0.0.1:1").close(); console.log(Etcd.name);';
+  writeFileSync(join(project, "main.mjs"), source);
+  assert.equal(run(process.execPath, ["main.mjs"], project), "Etcd\n");
+  for (const [format, name] of Object.entries({ esm: "out.mjs", cjs: "out.cjs" })) {
+    const bundle = join(directory.path, name);
+    const options = ["--bundle", "--platform=node", `--format=${format}`, `--outfile=${bundle}`];
+    run(commandOf(repositoryRoot, "esbuild"), ["main.mjs", ...options], project);
+    assert.match(run(process.execPath, [bundle], "/"), /Etcd\d*\n$/);
+  }
+});
+
+for (const manager of ["pnpm", "yarn"]) {
+  test(`${manager} installs both packages, and the test server works with kvorum-client`, () => {
+    const project = emptyProject(manager);
+    const registry = run("npm", ["config", "get", "registry"], project).trim();
+    const ca = process.env["KVORUM_REGISTRY_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"];
+    const environment = ca === undefined ? {} : { NODE_EXTRA_CA_CERTS: ca };
+    // yarn caches a local tarball by its name and version.
+    const cache = manager === "yarn" ? ["--cache-folder", join(project, ".cache")] : [];
+    const args = ["add", "--registry", registry, ...cache, tarball(), clientTarball()];
+    run(commandOf(projectWithTools(), manager), args, project, environment);
+    assert.match(
+      run(commandOf(project, "etcd"), ["--version"], project),
+      /^etcd Version: .*\nGit SHA: /,
+    );
+
+    writeFileSync(join(project, "both.mts"), BOTH_PACKAGES);
+    writeFileSync(join(project, "both.cts"), BOTH_PACKAGES);
+    const typescript = join(repositoryRoot, "node_modules/typescript/bin/tsc");
+    const types = ["--typeRoots", join(repositoryRoot, "node_modules/@types"), "--types", "node"];
+    const options = ["--strict", "--module", "nodenext", "--lib", "es2023,esnext.disposable"];
+    run(process.execPath, [typescript, ...options, ...types, "both.mts", "both.cts"], project);
+    for (const program of ["both.mjs", "both.cjs"]) {
+      assert.equal(run(process.execPath, [program], project), "true value\n", program);
+    }
+  });
+}
+
+test("without koffi a member serves, and a flag that needs it names the cause", async () => {
+  const project = emptyProject("without-koffi");
+  const modules = join(project, "node_modules");
+  cpSync(join(plainProject(), "node_modules"), modules, {
+    recursive: true,
+    verbatimSymlinks: true,
+    filter: (path) => !path.includes("/koffi"),
+  });
+  const command = commandOf(project, "etcd");
+  const etcd = { label: "installed", argv: [command], isKvorum: true } as const;
+  await withCluster({ programs: [etcd] }, async ({ members }) => {
+    const args = ["--endpoints", `127.0.0.1:${members[0]!.place.clientPort}`, "put", "k", "v"];
+    assert.equal(run(commandOf(project, "etcdctl"), args, project, WAITING), "OK\n");
+  });
+  if (process.platform !== "linux") return;
+  const flags = [
+    "--memory-mlock",
+    "--listen-client-urls=unix://client:1",
+    "--advertise-client-urls=unix://client:1",
+    "--listen-peer-urls=unix://peer:1",
+  ];
+  const { status, stderr } = spawnSync(command, flags, {
+    cwd: project,
+    encoding: "utf8",
+    timeout: 60_000,
+  });
+  assert.equal(status, 1, stderr);
+  assert.match(stderr, /the optional package koffi is not available/);
 });
 
 const noRepository = existsSync(join(repositoryRoot, ".git")) ? false : "this is no git checkout";

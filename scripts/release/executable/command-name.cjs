@@ -1,0 +1,14 @@
+// Selects the command of the single executable by its file name.
+
+const { basename } = require("node:path");
+
+/**
+ * Returns null for a name that does not identify a command. Renamed copies such as `etcdctl3` or
+ * `etcd-v0.2.0` are recognized, but `etcd-client` is not: it must not start a server by accident.
+ */
+exports.commandOf = (path) => {
+  const name = basename(path);
+  if (name.includes("etcdctl")) return "etcdctl";
+  if (name.includes("etcdutl")) return "etcdutl";
+  return /(^|[-_.])etcd($|\.|[-_]?v?\d)/.test(name) ? "etcd" : null;
+};

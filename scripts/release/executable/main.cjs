@@ -1,0 +1,65 @@
+// The entry point of the single executable. `etcd`, `etcdctl` and `etcdutl` are hard links to one file,
+// which selects the command by its name, locates the npm package and runs the package's launcher.
+
+const { existsSync, readdirSync, readFileSync } = require("node:fs");
+const Module = require("node:module");
+const { basename, join, resolve } = require("node:path");
+const sea = require("node:sea");
+const { isatty } = require("node:tty");
+const { commandOf } = require("./command-name.cjs");
+const { locateRuntime, RuntimeError } = require("./runtime-files.cjs");
+
+/** lib/node runs a script, so that the examples work on a host without Node.js. */
+function runScript([script, ...args]) {
+  if (script === undefined || script.startsWith("-")) {
+    console.error("Usage: node SCRIPT [ARGUMENTS]\nThis copy of Node.js does not accept options.");
+    process.exit(2);
+  }
+  process.argv = [process.execPath, resolve(script), ...args];
+  Module.runMain();
+}
+
+/**
+ * The container image starts in /, so that `docker exec ... bin/sh` works. Its lib/workdir names the
+ * directory against which the commands resolve relative paths instead, including the default data
+ * directory. A data directory that is already in / takes precedence.
+ */
+function enterImageWorkdir(root) {
+  const marker = join(root, "workdir");
+  if (!existsSync(marker) || process.cwd() !== "/") return;
+  if (readdirSync("/").some((name) => name.endsWith(".etcd"))) return;
+  const directory = readFileSync(marker, "utf8").trim();
+  process.chdir(directory);
+  process.env.PWD = directory;
+}
+
+function runCommand(command, args) {
+  const root = locateRuntime({
+    manifest: JSON.parse(sea.getAsset("manifest", "utf8")),
+    contentOf: (path) => Buffer.from(sea.getRawAsset(`files/${path}`)),
+    executable: process.execPath,
+    environment: process.env,
+    needsAddons: command === "etcd" || command === "etcdutl",
+  });
+  enterImageWorkdir(root);
+  // Node.js resets an inherited SIG_IGN before any script runs, so nohup is recognized by its other
+  // effect: neither output goes to a terminal.
+  if (command === "etcd" && !isatty(1) && !isatty(2)) process.env.KVORUM_NOHUP = "1";
+  const script = join(root, "bin", command);
+  // The V8 flags are built in. If etcd re-executes itself, they must not come back as arguments.
+  process.execArgv = [];
+  process.argv = [process.execPath, script, ...args];
+  Module.createRequire(script)(script);
+}
+
+const args = process.argv.slice(2);
+try {
+  if (basename(process.execPath) === "node") runScript(args);
+  // etcd re-executes itself, as `node SCRIPT ARGUMENTS`, to size its heap.
+  else if (/^\/.*\/bin\/etcd$/.test(args[0] ?? "")) runCommand("etcd", args.slice(1));
+  else runCommand(commandOf(process.argv0) ?? commandOf(process.execPath) ?? "kvorum", args);
+} catch (error) {
+  if (!(error instanceof RuntimeError)) throw error;
+  console.error(`${basename(process.argv0)}: ${error.message}`);
+  process.exit(1);
+}

@@ -1,0 +1,124 @@
+// Provides the files of the npm package to the single executable. Native addons and worker threads can
+// be loaded only from a file system, so an executable that was moved away from its lib directory
+// extracts its embedded copy to a private directory.
+
+const fs = require("node:fs");
+const { dirname, isAbsolute, join } = require("node:path");
+
+/** Identifies a build. In an extracted copy it is executable, which reveals a noexec mount. */
+const BUILD_FILE = "build-id";
+/** Far below the age at which systemd-tmpfiles and tmpwatch delete temporary files. */
+const REFRESH_INTERVAL_MS = 10 * 60_000;
+
+/** No directory can hold the runtime files. */
+class RuntimeError extends Error {}
+
+/** Returns the lib directory next to the executable if it has the same owner and build, or null. */
+function adjacentRuntime({ manifest, executable }) {
+  const lib = join(dirname(executable), "lib");
+  try {
+    // In a shared directory such as /tmp, another user could have created lib.
+    if (fs.lstatSync(lib).uid !== fs.statSync(executable).uid) return null;
+    return fs.readFileSync(join(lib, BUILD_FILE), "utf8") === manifest.id ? lib : null;
+  } catch {
+    // Missing or unreadable: the embedded copy is used.
+    return null;
+  }
+}
+
+/** The home directory comes late, because that of a service account is often its data directory. */
+function candidates({ KVORUM_CACHE_DIR: chosen, TMPDIR: temporary, HOME: home }) {
+  if (chosen) return [chosen];
+  const usable = ["/var/tmp", temporary, "/tmp", home, "/dev/shm"].filter((path) =>
+    isAbsolute(path ?? ""),
+  );
+  return [...new Set(usable)];
+}
+
+/** Creates the directory if necessary. @throws if another user could modify its contents */
+function ensurePrivate(directory) {
+  try {
+    fs.mkdirSync(directory, { mode: 0o700 });
+  } catch (error) {
+    if (error.code !== "EEXIST") throw error;
+  }
+  const stats = fs.lstatSync(directory);
+  if (!stats.isDirectory() || stats.uid !== process.geteuid() || (stats.mode & 0o022) !== 0) {
+    throw new Error(`${directory} is not a private directory of this user`);
+  }
+}
+
+/** Writes a file unless it has this content. Concurrent processes see only complete files. */
+function ensureFile(path, content, mode) {
+  if (fs.existsSync(path) && fs.readFileSync(path).equals(content)) return;
+  fs.mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  // Containers that share a directory can have the same process ID.
+  const partial = `${path}.${process.pid}.${process.hrtime.bigint()}`;
+  try {
+    fs.writeFileSync(partial, content, { mode });
+    fs.renameSync(partial, path);
+  } finally {
+    fs.rmSync(partial, { force: true });
+  }
+}
+
+/** Compares every file, so that a copy that a crash or a cleanup job corrupted is repaired. */
+function extract({ manifest, contentOf }, parent, { allowsNoexec }) {
+  const base = join(fs.realpathSync(parent), `.kvorum-${process.geteuid()}`);
+  ensurePrivate(base);
+  const root = join(base, manifest.id);
+  ensureFile(join(root, BUILD_FILE), Buffer.from(manifest.id), 0o700);
+  try {
+    if (!allowsNoexec) fs.accessSync(join(root, BUILD_FILE), fs.constants.X_OK);
+  } catch (cause) {
+    throw new Error("mounted noexec", { cause });
+  }
+  for (const path of manifest.files) ensureFile(join(root, path), contentOf(path), 0o600);
+  return root;
+}
+
+/** A member loads some files long after startup, so they must outlive age-based cleanup. */
+function keepFresh(root, files, restore) {
+  const refresh = async () => {
+    const now = new Date();
+    try {
+      for (const path of files) await fs.promises.utimes(join(root, path), now, now);
+    } catch {
+      restore();
+    }
+  };
+  const warn = (error) => process.emitWarning(`cannot restore ${root}: ${error.message}`);
+  setInterval(() => refresh().catch(warn), REFRESH_INTERVAL_MS).unref();
+}
+
+/**
+ * Returns the root directory of the npm package.
+ * @param options.manifest - the `id` of the build and the paths of its `files`
+ * @param options.contentOf - returns the embedded content of a file
+ * @param options.needsAddons - if false, a noexec mount is accepted as a last resort
+ * @throws RuntimeError
+ */
+function locateRuntime(options) {
+  const adjacent = adjacentRuntime(options);
+  if (adjacent !== null) return adjacent;
+  const failures = new Map();
+  for (const allowsNoexec of options.needsAddons ? [false] : [false, true]) {
+    for (const parent of candidates(options.environment)) {
+      try {
+        const run = () => extract(options, parent, { allowsNoexec });
+        const root = run();
+        keepFresh(root, options.manifest.files, run);
+        return root;
+      } catch (error) {
+        failures.set(parent, `${parent}: ${error.code ?? error.message}`);
+      }
+    }
+  }
+  throw new RuntimeError(
+    `cannot extract the runtime files (${[...failures.values()].join("; ")}). Set KVORUM_CACHE_DIR ` +
+      "to a writable directory that is not mounted noexec, or keep the lib directory of the release " +
+      "archive next to this executable.",
+  );
+}
+
+module.exports = { BUILD_FILE, locateRuntime, RuntimeError };

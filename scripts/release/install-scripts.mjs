@@ -1,0 +1,50 @@
+// Keeps install scripts out of the dependency tree of the published package. pnpm fails, and npm warns,
+// if a dependency has a script that the user has not approved. The scripts of lmdb and koffi only check
+// for a prebuilt binary, so the package depends on those binaries directly.
+
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { root } from "../setup.mjs";
+
+const installed = (name, ...path) => join(root, "node_modules", name, ...path);
+const manifestOf = (name) => JSON.parse(readFileSync(installed(name, "package.json"), "utf8"));
+
+/** The packages whose code lmdb brings into the bundles. */
+const LMDB_SOURCES = ["lmdb", "@harperfast/extended-iterable", "ordered-binary", "weak-lru-cache"];
+
+function licenseOf(name) {
+  const file = readdirSync(installed(name)).find((one) => /^licen[cs]e/i.test(one));
+  const text = file === undefined ? "" : readFileSync(installed(name, file), "utf8");
+  const { version, license } = manifestOf(name);
+  return `${name} ${version} (${license})\n\n${text}`;
+}
+
+/** The bundles contain lmdb's JavaScript (scripts/bundle-addons.mjs), so only its binaries remain. */
+function replaceLmdb(manifest, stage) {
+  delete manifest.dependencies.lmdb;
+  Object.assign(manifest.optionalDependencies, manifestOf("lmdb").optionalDependencies);
+  writeFileSync(join(stage, "dist/LICENSES.txt"), LMDB_SOURCES.map(licenseOf).join("\n\n"));
+}
+
+/** koffi's loader becomes a bundled dependency, without its script and its C sources. */
+function bundleKoffi(manifest, stage) {
+  const { name, version, license, optionalDependencies } = manifestOf("koffi");
+  const copy = join(stage, "node_modules/koffi");
+  const filter = (path) => !/\.[^/.]+$/.test(path.slice(root.length)) || path.endsWith(".cjs");
+  for (const path of ["index.cjs", "src"]) {
+    cpSync(installed(name, path), join(copy, path), { recursive: true, filter });
+  }
+  cpSync(installed(name, "LICENSE.txt"), join(copy, "LICENSE.txt"));
+  const stripped = { name, version, license, main: "index.cjs" };
+  writeFileSync(join(copy, "package.json"), JSON.stringify(stripped));
+  manifest.bundleDependencies = [name];
+  // Kvorum calls the C library only on Linux.
+  const binaries = Object.entries(optionalDependencies).filter(([one]) => one.includes("-linux-"));
+  Object.assign(manifest.optionalDependencies, Object.fromEntries(binaries));
+}
+
+/** Edits `manifest` and adds files to the package in the directory `stage`. */
+export function removeInstallScripts(manifest, stage) {
+  replaceLmdb(manifest, stage);
+  bundleKoffi(manifest, stage);
+}

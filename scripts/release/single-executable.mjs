@@ -1,0 +1,84 @@
+// Builds a Node.js single executable application that embeds the installed npm package. The code that
+// runs inside it is in executable/.
+
+import { createHash } from "node:crypto";
+import { chmodSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { output, root } from "../setup.mjs";
+
+const require = createRequire(import.meta.url);
+const { BUILD_FILE } = require("./executable/runtime-files.cjs");
+
+/** The marker in the Node.js binary that postject flips. It is documented by Node.js. */
+const SEA_FUSE = "NODE_SEA_FUSE_fce680ab2cc467b6e072b8b5df1996b2";
+
+/**
+ * Downloads Node.js from the npm registry and verifies it against the digest in runtime.json.
+ * Returns a directory that contains bin/node and LICENSE.
+ */
+export function fetchNode(arch, work) {
+  const { version, integrity } = require("./runtime.json");
+  const wanted = `node-linux-${arch}@${version}`;
+  const folder = join(work, `node-${arch}`);
+  if (statSync(folder, { throwIfNoEntry: false }) !== undefined) return folder;
+  const options = ["--silent", "--prefer-offline", "--pack-destination", work];
+  const tarball = join(work, output("npm", ["pack", ...options, wanted]).trim());
+  const digest = createHash("sha512").update(readFileSync(tarball)).digest("base64");
+  if (`sha512-${digest}` !== integrity[arch]) throw new Error(`${wanted}: checksum mismatch`);
+  mkdirSync(folder);
+  const files = ["package/bin/node", "package/LICENSE"];
+  output("tar", ["-xzf", tarball, "-C", folder, "--strip-components=1", ...files]);
+  return folder;
+}
+
+/** The V8 flags of bin/etcd. They apply to all three commands, which share the executable. */
+function nodeFlags() {
+  const flags = /exec node (.*) "\$0"/.exec(readFileSync(join(root, "bin/etcd"), "utf8"))?.[1];
+  if (flags === undefined) throw new Error("bin/etcd: no `exec node FLAGS` line");
+  return flags.split(" ");
+}
+
+/** Lists the files that the commands need, and derives the build ID from their contents. */
+function manifestOf(lib) {
+  const files = readdirSync(lib, { recursive: true })
+    .filter((path) => /^(package\.json$|bin\/|dist\/(?!types\/)|node_modules\/)/.test(path))
+    // The libraries are for applications.
+    .filter((path) => !/^dist\/(client|server|testing)\./.test(path))
+    .filter((path) => statSync(join(lib, path)).isFile())
+    .sort();
+  const hash = createHash("sha256");
+  for (const path of files) hash.update(`${path}\0`).update(readFileSync(join(lib, path)));
+  return { id: hash.digest("hex").slice(0, 16), files };
+}
+
+/** Writes the executable for `arch` to `path`, and records its build ID in `lib`. */
+export function writeExecutable({ path, lib, arch, work }) {
+  const manifest = manifestOf(lib);
+  writeFileSync(join(lib, BUILD_FILE), manifest.id);
+  writeFileSync(join(work, "manifest.json"), JSON.stringify(manifest));
+  require("esbuild").buildSync({
+    absWorkingDir: root,
+    entryPoints: ["scripts/release/executable/main.cjs"],
+    outfile: join(work, "main.cjs"),
+    bundle: true,
+    platform: "node",
+  });
+  const assets = Object.fromEntries(manifest.files.map((one) => [`files/${one}`, join(lib, one)]));
+  const config = {
+    main: "main.cjs",
+    output: "sea.blob",
+    disableExperimentalSEAWarning: true,
+    execArgv: nodeFlags(),
+    assets: { manifest: "manifest.json", ...assets },
+  };
+  writeFileSync(join(work, "sea.json"), JSON.stringify(config));
+  // The blob depends on the version of Node.js that writes it, but not on the architecture.
+  const hostNode = join(fetchNode(process.arch, work), "bin/node");
+  output(hostNode, ["--experimental-sea-config", "sea.json"], { cwd: work });
+
+  writeFileSync(path, readFileSync(join(fetchNode(arch, work), "bin/node")));
+  const injection = [path, "NODE_SEA_BLOB", join(work, "sea.blob"), "--sentinel-fuse", SEA_FUSE];
+  output(process.execPath, [join(root, "node_modules/postject/dist/cli.js"), ...injection]);
+  chmodSync(path, 0o755);
+}
