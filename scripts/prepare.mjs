@@ -1,23 +1,23 @@
-// npm runs this where it makes a package of the repository, as for `npm install git+URL`: that needs
-// a build. It also runs it after each install in a checkout, where whoever wants a build asks for it.
+// npm runs this when it packs the repository, as for `npm install git+URL`, which requires a build. It
+// also runs it after each install in a checkout; in that case nothing is built.
 
 import { installAndBuild } from "./setup.mjs";
 
 const environment = process.env;
 const isInstall = ["install", "ci"].includes(environment["npm_command"]);
-// Set only for packages in the making. Other package managers do not set it: they always build.
+// Set only while npm packs a dependency. Other package managers do not set it and always build.
 const isPacked = environment["npm_package_resolved"] !== undefined;
 const isNpm = (environment["npm_config_user_agent"] ?? "").startsWith("npm/");
-// Only npm itself sets this, in its clone: the URLs on the way, ours last. `npm link` and
-// `npm install -g .` go on.
+// npm sets this in its clone to the Git URLs being prepared, ours last. It is unset for `npm link`
+// and `npm install -g .`.
 const url = environment["_PACOTE_NO_PREPARE_"]?.split("\n").at(-1);
 if (environment["npm_config_global"] === "true" && url) {
-  // npm installs the clone that it makes globally, too, without the tools that build it.
+  // npm also installs its temporary clone globally, without the build tools.
   const { npm_package_name: name, npm_package_version: version } = environment;
   console.error("kvorum: npm cannot build a git URL for -g; run instead");
   console.error(`  npm pack ${url} && npm install -g ${name}-${version}.tgz`);
   process.exitCode = 1;
 } else if (isPacked || !isInstall || !isNpm) {
-  // Whoever installs the package waits for it; types are checked where it is developed.
+  // Type checking is skipped to keep the installation fast.
   installAndBuild({ checksTypes: false });
 }

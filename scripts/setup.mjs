@@ -11,7 +11,7 @@ export const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
 createRequire(import.meta.url)("../bin/check-runtime.cjs").checkRuntime("kvorum");
 
-/** Runs a command in the repository root with its output shown; ends this process if it fails. */
+/** Runs a command in the repository root with its output shown; exits if it fails. */
 export function run(command, args, options = {}) {
   const result = spawnSync(command, args, { cwd: root, stdio: "inherit", ...options });
   if (result.error) {
@@ -21,7 +21,7 @@ export function run(command, args, options = {}) {
   if (result.status !== 0) process.exit(result.status ?? 1);
 }
 
-/** Runs a command in the repository root and returns what it prints. @throws Error with its words */
+/** Runs a command in the repository root and returns what it prints. @throws Error with its stderr */
 export function output(command, args, options = {}) {
   const limits = { maxBuffer: 1 << 28, encoding: "utf8" };
   const result = spawnSync(command, args, { cwd: root, ...limits, ...options });
@@ -32,8 +32,8 @@ export function output(command, args, options = {}) {
 
 /**
  * For tests and measurements, which start thousands of processes: Node 20 reads the certificates of
- * NODE_EXTRA_CA_CERTS at each start, and takes several times as long. What needs them to reach a
- * registry finds their path in KVORUM_REGISTRY_CA_CERTS.
+ * NODE_EXTRA_CA_CERTS at each start, and takes several times as long. Tests that need them to reach a
+ * registry find their path in KVORUM_REGISTRY_CA_CERTS.
  */
 export function setExtraAuthoritiesAside() {
   const { NODE_EXTRA_CA_CERTS: path } = process.env;

@@ -1,5 +1,5 @@
-// npm start: installs, builds and runs one member with etcd's defaults, or with the flags given
-// after `--`. Told to end, it ends what it has started, and its exit code is the member's.
+// npm start: installs, builds and runs one member with etcd's defaults, or with the flags after `--`.
+// It forwards termination signals to its child and exits with the member's exit code.
 
 import { spawn } from "node:child_process";
 import { constants } from "node:os";
@@ -9,7 +9,7 @@ import { root } from "./setup.mjs";
 let stop = (_signal) => {};
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => stop(signal));
 
-// npm passes no signal on when it is told to end: that it is gone says as much.
+// npm does not forward signals, so its exit is treated as SIGTERM.
 const parent = process.ppid;
 const watch = setInterval(() => {
   if (process.ppid === parent) return;
@@ -18,9 +18,9 @@ const watch = setInterval(() => {
 }, 250);
 watch.unref();
 
-/** Runs a program to its end; resolves with its exit code as a shell has it. */
+/** Runs a command and resolves with its exit code, or 128 plus the signal number. */
 function run(program, args, { isGroup }) {
-  // In a group of its own, what the program has started can be told to end with it.
+  // A dedicated process group lets a signal reach the command's children too.
   const child = spawn(program, args, { cwd: process.cwd(), stdio: "inherit", detached: isGroup });
   stop = (signal) => {
     if (isGroup) process.kill(-child.pid, signal);

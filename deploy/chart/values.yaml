@@ -9,20 +9,20 @@ image:
 # its volume returns by `etcdctl member remove ID` and `member add`.
 members: 3
 
-# Of each member.
+# Per member.
 storage:
   size: 8Gi
-  # Default: the cluster's storage class. Wants a disk with fast syncs.
+  # Default: the cluster's storage class. Use disks with low fsync latency.
   className: ""
 resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 2Gi }
 
-# The database may grow to this many bytes; then writes are refused until space is freed.
+# The database may grow to this many bytes; then writes are rejected until space is freed.
 quotaBackendBytes: 2147483648
 autoCompactionRetention: 8h
 
-# More variables of etcd's flags, such as ETCD_LOG_LEVEL: debug.
+# Additional ETCD_* variables, such as ETCD_LOG_LEVEL: debug.
 environment: {}
 
 # A secret with tls.crt, tls.key and ca.crt for clients and peers alike. Empty: no TLS. Its certificate is

@@ -38,7 +38,7 @@ function etcdPage() {
     section("DESCRIPTION"),
     "Runs one member of a cluster, until SIGTERM or SIGINT.",
     "Without flags it serves clients on localhost:2379 and keeps its data in default.etcd.",
-    "Each flag has the variable that stands behind it; the flag wins.",
+    "Each flag has an environment variable, shown in brackets. The flag takes precedence.",
     "With \\fB\\-\\-config\\-file\\fP, other flags and variables are ignored.",
     section("FLAGS"),
     ...flags,
@@ -54,7 +54,7 @@ function etcdctlPage() {
     ["1", "the command failed"],
     ["2", "no connection"],
     ["3", "invalid input"],
-    ["4", "a feature that is not there"],
+    ["4", "unsupported feature"],
     ["5", "interrupted"],
     ["6", "input or output failed"],
     ["128", "wrong arguments"],
@@ -65,7 +65,7 @@ function etcdctlPage() {
     section("COMMANDS"),
     ...commands(etcdctl, "etcdctl"),
     section("GLOBAL FLAGS"),
-    "A flag wins over its variable.",
+    "A flag takes precedence over its environment variable.",
     ...etcdctlFlags.flatMap((flag) => flagEntry(flag, ` [${variableName(flag)}]`)),
     section("EXIT STATUS"),
     ...exitCodes.flatMap(([code, meaning]) => entry(code, meaning)),
@@ -78,7 +78,7 @@ function etcdutlPage() {
     section("SYNOPSIS"),
     ...synopsis(["etcdutl <command> [flags]"]),
     section("DESCRIPTION"),
-    "Needs no member; one whose data directory is worked on has to be stopped.",
+    "Works offline. Stop a member before working on its data directory.",
     section("COMMANDS"),
     ...commands(etcdutl, "etcdutl"),
     section("GLOBAL FLAGS"),
@@ -130,7 +130,7 @@ function section(title) {
   return `.SH ${title}`;
 }
 
-/** Text that roff takes for nothing but text. */
+/** Escapes the characters that roff would interpret. */
 function roff(text) {
   const special = {
     "\\": "\\e",

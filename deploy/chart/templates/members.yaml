@@ -8,7 +8,7 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}-peers
   replicas: {{ .Values.members }}
-  # Founding members wait for a majority of each other.
+  # The initial members need a quorum before any of them becomes ready.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "kvorum.selector" . | nindent 6 }}
@@ -16,7 +16,7 @@ spec:
     metadata:
       labels: {{- include "kvorum.labels" . | nindent 8 }}
     spec:
-      # Their variables would begin with ETCD_ where the release is called etcd.
+      # Service link variables would start with ETCD_ if the release is named etcd.
       enableServiceLinks: false
       terminationGracePeriodSeconds: 30
       securityContext:
@@ -75,7 +75,7 @@ spec:
             {{- range $name, $value := .Values.environment }}
             - { name: {{ $name }}, value: {{ $value | quote }} }
             {{- end }}
-          # A store of some GB may take a while to open.
+          # A store of several GB can be slow to open.
           startupProbe:
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 5
@@ -112,7 +112,7 @@ spec:
           requests:
             storage: {{ .Values.storage.size }}
 ---
-# A drain takes down as many members at a time as the cluster can do without.
+# A node drain evicts one member at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

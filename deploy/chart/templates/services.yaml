@@ -9,7 +9,7 @@ spec:
   ports:
     - { name: client, port: 2379 }
 ---
-# Gives each member a name, before it is ready too: members need each other to get there.
+# Publishes a DNS name for each member before it is ready, because readiness requires a quorum.
 apiVersion: v1
 kind: Service
 metadata:
