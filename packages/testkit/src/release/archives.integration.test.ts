@@ -15,14 +15,15 @@ import { TemporaryDirectory } from "../process/temporary-directory.ts";
 
 const NOBODY = "65534";
 
-/** In a folder that this user may write to, with the commands on the PATH and no other network. */
+/** Needs the commands on the PATH and an isolated network. Writes its logs to $OUT, by default here. */
 const SESSION = `
 export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
-etcd > log 2>&1 &
+out=\${OUT:-.}
+etcd > $out/log 2>&1 &
 tries=0
-until etcdctl put greeting hello 2> errors; do
+until etcdctl put greeting hello 2> $out/errors; do
   tries=$((tries + 1))
-  if [ $tries = 50 ]; then cat log errors >&2; exit 1; fi
+  if [ $tries = 50 ]; then cat $out/log $out/errors >&2; exit 1; fi
 done
 etcdctl get greeting
 etcdutl version
@@ -110,7 +111,7 @@ test("the image has the commands, a shell and a place for data of any user", { s
   const rootfs = unpack(join(layout, blob(manifest.layers[0].digest)), "rootfs");
   const script = `
 mount --rbind /dev "$1/dev" && mount -t proc none "$1/proc"
-exec chroot --userspec ${NOBODY}:${NOBODY} "$1" /usr/bin/env "$2" /bin/sh -c "cd $3; $4"`;
+exec chroot --userspec ${NOBODY}:${NOBODY} "$1" /usr/bin/env "$2" OUT=/var/lib/etcd /bin/sh -c "cd $3; $4"`;
   const printed = runApart(script, rootfs, config.Env[0], config.WorkingDir, SESSION);
   assert.match(printed, PRINTED);
   assert.ok(existsSync(join(rootfs, config.WorkingDir, "bin/busybox")), "bin/sh must resolve");
