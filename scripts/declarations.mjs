@@ -17,6 +17,7 @@ const DOC_COMMENT = /\/\*\*[\s\S]*?\*\//g;
  */
 const INTERNAL =
   /^( *)\/\*\*(?:(?!\*\/)[\s\S])*@internal\b[\s\S]*?\*\/\n\1(.*\n(?:\1[ })\]>].*\n)*)/gm;
+const CLASS = /^(?:export )?declare (?:abstract )?class [\s\S]*?^\}$/gm;
 const NAMED_IMPORT = /^(import (?:type )?)\{ (.*) \}( from ".*";\n)/gm;
 const NAMED_EXPORT = /^(export (?:type )?)\{ (.*) \}( from ".*";\n)/gm;
 /** Captures the text before a module specifier, the list of names if there is one, and the specifier. */
@@ -30,7 +31,11 @@ function withoutInternals(text) {
     declaration.startsWith("constructor(") ? `${indent}protected constructor();\n` : "",
   );
   // `#private` makes a class nominal: an Etcd from `kvorum` would not be an Etcd from `kvorum-client`.
-  return stripped.replace(/^ *#private;\n/gm, "");
+  const structural = stripped.replace(/^ *#private;\n/gm, "");
+  // The placeholder is not needed, and not allowed, in a class that has a public overload.
+  return structural.replace(CLASS, (body) =>
+    /^ {4}constructor\(/m.test(body) ? body.replaceAll("    protected constructor();\n", "") : body,
+  );
 }
 
 /** Drops the imports that only internal declarations used, so that their files are not published. */
