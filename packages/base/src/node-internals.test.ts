@@ -8,14 +8,13 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
 import { setImmediate } from "node:timers/promises";
-import { connect as connectTls, createServer as createTlsServer, type TLSSocket } from "node:tls";
+import { createServer as createTlsServer, type TLSSocket } from "node:tls";
 import {
   allowHttpHalfOpen,
   descriptorOf,
   latin1Slice,
   latin1Write,
   overrideHttpClose,
-  overrideVerifyError,
   rawSocketOf,
   readIntoBuffer,
   takenBytes,
@@ -110,19 +109,4 @@ test("overrideHttpClose() replaces the close that follows the last response", as
   const { client } = await connection(t, server);
   client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
   assert.match(await text(client), /response, then closed by the hook$/);
-});
-
-test("overrideVerifyError() decides whether a TLS client accepts the server", async (t) => {
-  // A pre-shared key completes a handshake without a certificate.
-  const psk = Buffer.alloc(16, 1);
-  const suite = { ciphers: "PSK+HIGH", maxVersion: "TLSv1.2" } as const;
-  const { client } = await connection(t, createTlsServer({ ...suite, pskCallback: () => psk }));
-  const secure = connectTls({
-    ...suite,
-    socket: client,
-    pskCallback: () => ({ psk, identity: "client" }),
-    checkServerIdentity: () => undefined,
-  });
-  overrideVerifyError(secure, (error) => new Error(`revised from ${error}`));
-  await assert.rejects(once(secure, "secureConnect"), /revised from null/);
 });

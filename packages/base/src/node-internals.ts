@@ -15,7 +15,6 @@ interface StreamHandle {
   readonly fd?: number;
   readonly bytesWritten?: number;
   readonly writeQueueSize?: number;
-  verifyError?(): VerifyError | undefined;
   useUserBuffer?(buffer: Uint8Array): void;
 }
 
@@ -101,19 +100,4 @@ export function allowHttpHalfOpen(server: HttpServer): void {
 /** Makes an HTTP server call `close` instead of closing the socket after a `Connection: close` response. */
 export function overrideHttpClose(socket: Socket, close: () => void): void {
   socket.destroySoon = close;
-}
-
-export type VerifyError = (Error & { readonly code?: string }) | null;
-
-/**
- * Passes OpenSSL's verification result for the server's certificate through `revise` before Node.js acts
- * on it. The host name is still checked afterwards. Without the hook, OpenSSL's result applies.
- */
-export function overrideVerifyError(
-  socket: TLSSocket,
-  revise: (error: VerifyError) => VerifyError,
-): void {
-  const handle = handleOf(socket);
-  const original = handle?.verifyError?.bind(handle);
-  if (handle !== null && original) handle.verifyError = () => revise(original() ?? null);
 }

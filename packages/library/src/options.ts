@@ -55,7 +55,7 @@ export interface EtcdOptions {
  * `get cert() { return readFileSync("client.crt"); }`.
  */
 export interface EtcdTls {
-  /** The CA certificates to trust, in PEM format. Default: the CAs that Node.js trusts. */
+  /** The CA certificates to trust, as PEM or DER (not a path). Default: the CAs that Node.js trusts. */
   readonly ca?: string | Uint8Array;
   /** The client certificate in PEM format. Requires `key`. */
   readonly cert?: string | Uint8Array;

@@ -30,8 +30,10 @@ export function chainLimitation(
   const [leaf, ...others] = pemCertificates(cert).map((der) => new X509Certificate(der));
   const visible = [leaf!];
   for (const current of visible) {
-    const issuer = others.find((other) => !visible.includes(other) && current.checkIssued(other));
+    const remaining = others.filter((other) => !visible.includes(other));
+    const issuer = remaining.find((other) => current.checkIssued(other));
     if (issuer !== undefined) visible.push(issuer);
+    if (issuer === remaining.at(-1)) break;
   }
   if (visible.length > others.length) return null;
   const trusted = new TrustStore(pemCertificates(ca));
@@ -48,7 +50,7 @@ export function chainLimitation(
   };
   if (isValid(visible.slice(1)) || !isValid(others)) return null;
   return (
-    "the chain needs an intermediate CA that is not the first match for the name and authority key " +
-    "identifier of the certificate below it; list it first, or add it to the trusted CA file"
+    "the chain needs an intermediate CA that Node.js does not find; list each certificate directly " +
+    "after the one that it issued, or add it to the trusted CA file"
   );
 }

@@ -9,6 +9,7 @@ import type { Chain } from "../x509/verify.ts";
  * Parses the result of `getPeerCertificate(true)`; null if no certificate was presented.
  *
  * Node returns only one issuer for each certificate: the first whose name and key identifier match.
+ * It also stops when that issuer is the last of the remaining certificates.
  * `getPeerX509Certificate` returns all of them, but it leaks their memory on every call, which
  * would let an unauthenticated client exhaust it.
  * @throws CertificateError

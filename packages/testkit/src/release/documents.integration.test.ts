@@ -55,6 +55,14 @@ test("the operators' manual works from the first start to the way back to Go", {
   assert.match(printed, /etcd_server_has_leader 1\n/);
 });
 
+test("the security manual's TLS walkthrough works", {
+  skip: skip || skipWithout("openssl"),
+}, () => {
+  const printed = runPage({ page: "docs/security.md", before: "ip link set lo up" });
+  assert.match(printed, /^OK\nrejected without a certificate\n/);
+  assert.match(printed, /app\/mode\non\ndenied outside app\/\n$/);
+});
+
 test("the README's commands work, its cluster beside a running member", { skip }, () => {
   const before = `ip link set lo up\nln -s ${commands} bin\netcd 2> etcd.log &`;
   const printed = runPage({ page: "README.md", before });

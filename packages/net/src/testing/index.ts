@@ -1,0 +1,19 @@
+/** Test certificates, and the matrix that compares Kvorum's verdicts with Go's. */
+export {
+  alternativeNames,
+  buildCertificate,
+  extendedKeyUsage,
+  keyUsage,
+  type TestCertificate,
+} from "./certificate-builder.ts";
+export {
+  assertVerdicts,
+  type BuiltCase,
+  buildMatrix,
+  type CasePaths,
+  dialerAccepts,
+  kvorumAccepts,
+  listenerAccepts,
+  writeCaseFiles,
+} from "./matrix.ts";
+export { defaultLocalPair, Pki, pairOf, type RemoteRole } from "./matrix-case.ts";
