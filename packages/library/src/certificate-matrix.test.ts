@@ -7,6 +7,7 @@ import {
   defaultLocalPair,
   dialerAccepts,
   kvorumAccepts,
+  Pki,
 } from "@kvorum/net/testing";
 import { Etcd } from "./index.ts";
 
@@ -26,6 +27,24 @@ test("the library gives each case of the certificate matrix Go's verdict", () =>
         return false;
       }),
   ));
+
+test("tls.ca accepts DER, and trusts only that CA", async () => {
+  const one = buildMatrix().find(({ name }) => /\bDER$/.test(name))!;
+  const accepts = (ca: Uint8Array) =>
+    dialerAccepts(one, async (address, signal) => {
+      using etcd = new Etcd({ endpoints: `https://${address}`, tls: { ca, ...defaultLocalPair } });
+      await Promise.race([etcd.get("key").catch(() => null), once(signal, "abort")]);
+    });
+  const der = Buffer.from(one.files.ca);
+  assert.equal(await accepts(der), true);
+  // A plain view that does not start at the beginning of its buffer.
+  assert.equal(await accepts(Uint8Array.of(0, ...der).subarray(1)), true);
+  assert.equal(await accepts(new Pki("unrelated").root().der), false);
+  assert.throws(() => new Etcd({ tls: { ca: der.subarray(0, 100) } }), {
+    name: "TypeError",
+    message: /malformed certificate in tls\.ca/,
+  });
+});
 
 test("a path in tls.ca is an immediate error that says what was expected", () => {
   assert.throws(() => new Etcd({ tls: { ca: "certs/ca.pem" } }), {

@@ -51,7 +51,7 @@ export interface RawStream<Request, Response> extends AsyncIterable<Response> {
   send(request: RawRequest<Request>): void;
   /** Half-closes the stream: no more requests follow, but responses still arrive. */
   halfClose(): void;
-  /** Cancels the stream. Breaking out of the iteration does the same. */
+  /** Cancels the stream, so that its iteration throws `ContextCanceled`. Breaking out of the loop also cancels it. */
   cancel(): void;
 }
 
