@@ -92,7 +92,8 @@ function rejectLossy(name: string, value: unknown): unknown {
     typeof value === "number" && !Number.isFinite(value)
       ? String(value)
       : LOSSY_ADVICE.get(Object.prototype.toString.call(value));
-  if (lossy === undefined) return value;
+  // An empty Map or Set has no content to lose.
+  if (lossy === undefined || (value as { size?: number }).size === 0) return value;
   const position = name === "" ? "" : ` (property ${JSON.stringify(name)})`;
   throw new TypeError(`JSON cannot hold ${lossy}${position}`);
 }

@@ -3,6 +3,9 @@
 /**
  * Adds a non-enumerable `toJSON()` to a result and returns it. In JSON, IDs are hexadecimal strings, as
  * etcdctl prints them, and bytes are base64.
+ *
+ * Object spread does not copy the method. An enumerable one would be copied, but it would make
+ * structuredClone() and postMessage() throw, and deep comparisons with plain objects fail.
  */
 export function jsonSafe<Result extends object>(result: Result): Result {
   return Object.defineProperty(result, "toJSON", { value: toJSON, configurable: true });

@@ -132,7 +132,7 @@ export class Store<Value = string> {
 
   /**
    * Returns a view whose values are JSON. Stored values are not validated against the type `Json`. Writing
-   * a value that contains a Promise, Map, Set, NaN or Infinity is a TypeError, because JSON would lose it.
+   * a Promise, NaN, Infinity or non-empty Map or Set in a value is a TypeError, because JSON would lose it.
    */
   json<Json = unknown>(): Store<Json> {
     return new Store(this.#shared, this.#keys, jsonCodec<Json>());

@@ -1,6 +1,7 @@
 /** Misuse, bad data and failures in the client library. Each `@ts-expect-error` tests a compile error. */
 
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { test } from "node:test";
 import { freePorts } from "@kvorum/base/system";
@@ -54,7 +55,7 @@ scenario("options that change a call are rejected, and others warn once", async 
     [() => etcd.delete("p/", bad({ recursive: true })), /deleteAll/],
     [() => etcd.list({}, bad({ sort: { by: "key", order: "desc" } })), /"descending"/],
     [() => etcd.watch("k", bad({ only: "PUT" })), /"put"/],
-    [() => etcd.json().put("k", { users: new Map() }), /Map/],
+    [() => etcd.json().put("k", { users: new Map([["ann", 1]]) }), /Map/],
     [() => etcd.auth.grantPermission("r", bad("readwrite"), "k"), /"read and write"/],
     [() => etcd.auth.addUser("u", bad(undefined)), /password/],
     [() => new Mutex(etcd, "m").acquire(bad({ ttl: 1 })), /"ttlSeconds"/],
@@ -191,6 +192,109 @@ scenario("TTLs, lease inspection, raw RPCs and serializable results", async (etc
     server.client({ maxRequestBytes: 10 }).put("k", "x".repeat(20)),
     /larger than max/,
   );
+});
+
+scenario("results with IDs remain plain data that can be cloned and compared", async (etcd) => {
+  const member = (await etcd.cluster.members())[0]!;
+  const { id, name, peerUrls, clientUrls, isLearner } = member;
+  assert.equal(typeof id, "bigint");
+  for (const copy of [member, { ...member }, structuredClone(member)]) {
+    assert.deepEqual(copy, { id, name, peerUrls, clientUrls, isLearner });
+  }
+  assert.deepEqual(json({ ...member, id: id.toString(16) }), json(member));
+});
+
+scenario("json() rejects only values whose content would be lost", async (etcd) => {
+  const store = etcd.json();
+  const kept = { map: new Map(), set: new Set(), none: null, omitted: undefined };
+  const convertible = Object.assign(new Set([1]), { toJSON: () => [1] });
+  await store.put("k", { ...kept, convertible });
+  for (const lost of [NaN, -Infinity, new Map([[1, 2]]), new Set([1]), Promise.resolve(1)]) {
+    await assert.rejects(store.put("k", { list: [{ lost }] }), typeError(/property "lost"/));
+  }
+  assert.deepEqual(await store.get("k"), { map: {}, set: {}, none: null, convertible: [1] });
+});
+
+scenario("raw server streams deliver a range and a snapshot", async (etcd) => {
+  for (const key of ["a", "b", "c"]) await etcd.put(key, "v");
+  const keys: string[] = [];
+  for await (const { rangeResponse } of etcd.raw.kv.rangeStream({ key: "a", rangeEnd: "c" })) {
+    keys.push(...rangeResponse!.kvs.map(({ key }) => Buffer.from(key).toString()));
+  }
+  assert.deepEqual(keys, ["a", "b"]);
+  const future = etcd.raw.kv.rangeStream({ key: "a", revision: 1_000 });
+  await assert.rejects(future.next(), /required revision is a future revision/);
+
+  const blobs: Uint8Array[] = [];
+  for await (const { blob } of etcd.raw.maintenance.snapshot()) blobs.push(blob);
+  const snapshot = Buffer.concat(blobs);
+  const checksum = createHash("sha256").update(snapshot.subarray(0, -32)).digest();
+  assert.deepEqual(snapshot.subarray(-32), checksum);
+});
+
+scenario(
+  "a raw watch stream validates requests and ignores the namespace",
+  async (etcd, server) => {
+    const stream = await server.client({ namespace: "a/" }).raw.watch();
+    assert.throws(() => stream.send({ create_request: {} } as never), typeError(/createRequest/));
+    stream.send({ createRequest: { key: "k" } });
+    const responses = stream[Symbol.asyncIterator]();
+    const { created, watchId } = (await responses.next()).value;
+    assert.equal(created, true);
+    await etcd.put("k", "v");
+    assert.match(JSON.stringify((await responses.next()).value), /"key":"aw==".*"value":"dg=="/);
+    stream.send({ cancelRequest: { watchId } });
+    assert.equal((await responses.next()).value.canceled, true);
+    stream.cancel();
+    await assert.rejects(responses.next(), { code: "ContextCanceled" });
+  },
+);
+
+scenario("a raw keep-alive stream responds after a half-close, then finishes", async ({ raw }) => {
+  const { ID } = await raw.lease.grant({ TTL: 600 });
+  const stream = await raw.lease.keepAlive();
+  stream.send({ ID });
+  stream.halfClose();
+  const renewals: unknown[] = [];
+  for await (const response of stream) renewals.push([response.ID, response.TTL]);
+  assert.deepEqual(renewals, [[ID, 600]]);
+});
+
+scenario("permissionsOf() in a namespace returns the part within it", async (etcd, server) => {
+  const { auth } = server.client({ namespace: "m/", timeoutMs: 60_000 });
+  const cases = [
+    ["m/k", "k"],
+    [{ prefix: "m/p/" }, { prefix: "p/" }],
+    [
+      { from: "m/a", to: "m/c" },
+      { from: "a", to: "c" },
+    ],
+    [{ from: "a", to: "m/c" }, { to: "c" }],
+    [{ from: "m/x", to: "z" }, { from: "x" }],
+    [{ from: "m/x" }, { from: "x" }],
+    [{ prefix: "m/" }, {}],
+    [{}, {}],
+    ["other", null],
+    [{ prefix: "n/" }, null],
+    [{ from: "a", to: "m/" }, null],
+    [{ from: "m0" }, null],
+  ] as const;
+  for (const [index, [granted, key]] of cases.entries()) {
+    const role = `r${index}`;
+    await auth.addRole(role);
+    await etcd.auth.grantPermission(role, "read", granted);
+    const expected = key === null ? [] : [{ access: "read", key }];
+    assert.deepEqual(await auth.permissionsOf(role), expected, JSON.stringify(granted));
+  }
+
+  await auth.addRole("own");
+  for (const selection of ["k", { prefix: "p/" }, { from: "x" }, { to: "c" }, {}]) {
+    await auth.grantPermission("own", "write", selection);
+    const permissions = await auth.permissionsOf("own");
+    assert.deepEqual(permissions, [{ access: "write", key: selection }]);
+    await auth.revokePermission("own", permissions[0]!.key);
+    assert.deepEqual(await etcd.auth.permissionsOf("own"), []);
+  }
 });
 
 scenario("permissions, endpoint lists and credentials in URLs", async ({ auth }, { url }) => {
