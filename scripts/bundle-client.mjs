@@ -18,7 +18,8 @@ const options = {
   target: "node20",
   define: { BUILD_COMMIT: JSON.stringify(commit) },
   // Keeps kvorum-client, which contains both formats, under 1 MB. Names stay readable in stack traces.
-  minifyWhitespace: true,
+  minify: true,
+  keepNames: true,
   lineLimit: 160,
   write: false,
   logLevel: "warning",
@@ -36,13 +37,6 @@ function entryModule({ path, names, id }) {
     export const { ${names.join(", ")} } = shared;`;
 }
 
-/** esbuild renames a class that refers to itself (`Etcd` to `_Etcd`), which would show in logs. */
-function restoreClassNames(code) {
-  const renamed = Array.from(code.matchAll(/\b(\w+)\s*=\s*class\s+_\1\b/g), ([, name]) => name);
-  const safe = renamed.filter((name) => !new RegExp(`[.\\]"'\`]_${name}\\b`).test(code));
-  return safe.reduce((all, name) => all.replace(new RegExp(`\\b_${name}\\b`, "g"), name), code);
-}
-
 export async function bundleClient() {
   const path = join(root, "packages", `${CLIENT_MODULE}.js`);
   const plain = await build({ ...options, entryPoints: [path], format: "esm", metafile: true });
@@ -57,6 +51,6 @@ export async function bundleClient() {
   for (const { format, file, contents } of formats) {
     const stdin = { contents, resolveDir: root };
     const { outputFiles } = await build({ ...options, stdin, format });
-    writeFileSync(join(target, file), restoreClassNames(outputFiles[0].text));
+    writeFileSync(join(target, file), outputFiles[0].text);
   }
 }

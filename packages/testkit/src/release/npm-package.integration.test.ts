@@ -195,17 +195,7 @@ const clientTarball = once(() => {
 });
 
 /** Passes a client of the test server to a recipe of kvorum-client. */
-const BOTH_PACKAGES = `
-import { startEtcd } from "kvorum/testing";
-import { Etcd, Mutex } from "kvorum-client";
-void startEtcd().then(async (server) => {
-  const etcd: unknown = server.client();
-  if (!(etcd instanceof Etcd)) throw new Error("the packages export different classes");
-  await new Mutex(etcd, "lock").run(() => etcd.put("key", "value"));
-  console.log(etcd instanceof Etcd, await etcd.get("key"));
-  await server.stop();
-});
-`;
+const BOTH_PACKAGES = join(repositoryRoot, "packages/testkit/testdata/both-packages.mts");
 
 test("kvorum-client is small, self-contained and can be bundled in both formats", () => {
   const project = emptyProject("client-only");
@@ -247,8 +237,8 @@ for (const manager of ["pnpm", "yarn"]) {
       /^etcd Version: .*\nGit SHA: /,
     );
 
-    writeFileSync(join(project, "both.mts"), BOTH_PACKAGES);
-    writeFileSync(join(project, "both.cts"), BOTH_PACKAGES);
+    copyFileSync(BOTH_PACKAGES, join(project, "both.mts"));
+    copyFileSync(BOTH_PACKAGES, join(project, "both.cts"));
     const typescript = join(repositoryRoot, "node_modules/typescript/bin/tsc");
     const types = ["--typeRoots", join(repositoryRoot, "node_modules/@types"), "--types", "node"];
     const options = ["--strict", "--module", "nodenext", "--lib", "es2023,esnext.disposable"];
