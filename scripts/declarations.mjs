@@ -38,6 +38,12 @@ function withoutInternals(text) {
   );
 }
 
+/** Applications use only the message types of the generated files; the codecs are not exported. */
+function withoutCodecs(file, text) {
+  if (!published(file).startsWith("proto/gen/")) return text;
+  return text.replace(/^(?:\/\*\*.*\*\/\n)?export declare function .*;\n/gm, "");
+}
+
 /** Drops the imports that only internal declarations used, so that their files are not published. */
 function withoutUnusedImports(text) {
   const used = new Set(
@@ -84,7 +90,7 @@ const published = (file) => relative(packages, file).replace("/dist/", "/");
 function publishedText(file, wanted) {
   const compiled = readFileSync(file, "utf8").replace(/^\/\/# sourceMappingURL=.*$/m, "");
   const isWanted = (name) => wanted.has(ALL) || wanted.has(name);
-  const text = withoutUnusedImports(withoutInternals(compiled))
+  const text = withoutUnusedImports(withoutInternals(withoutCodecs(file, compiled)))
     .replace(NAMED_EXPORT, (_, start, list, end) => filterNames({ start, list, end }, isWanted))
     .replace(/^export \* as (\w+) from .*\n/gm, (all, name) => (isWanted(name) ? all : ""));
   // A file without imports and exports would declare globals.
