@@ -6,6 +6,7 @@ import type { ApplyOutcome } from "@kvorum/store";
 import type { MemberMetrics } from "./common/member-metrics.ts";
 import type { MemberParts } from "./parts.ts";
 import { Reactions } from "./reactions.ts";
+import { recordLog } from "./testing/fakes.ts";
 
 test("a leader starts its leases once in a term, whatever empty entries follow", () => {
   const loop = { term: 3 };
@@ -47,4 +48,41 @@ test("a leader starts its leases once in a term, whatever empty entries follow",
   loop.term = 5;
   apply(5);
   assert.equal(startsCount, 2);
+});
+
+function loggingReactions(): { reactions: Reactions; lines: readonly string[] } {
+  const { log, lines } = recordLog();
+  const ignore = (): void => {};
+  const parts = {
+    id: 0xan,
+    logger: log,
+    node: { term: 2 },
+    leadership: { isLeader: false, leaderChanged: ignore },
+    transfer: { leaderChanged: ignore },
+    leases: { leaderChanged: ignore },
+    duties: { publication: { check: ignore } },
+    upkeep: { snapshots: { afterSync: ignore } },
+  };
+  const metrics = { walFsyncDuration: { observe: ignore } };
+  const reactions = new Reactions(
+    parts as unknown as MemberParts,
+    metrics as unknown as MemberMetrics,
+  );
+  return { reactions, lines };
+}
+
+test("leader changes are logged with etcd's text", () => {
+  const { reactions, lines } = loggingReactions();
+  for (const leaderId of [0xbn, 0xcn, 0n]) reactions.leaderChanged(leaderId);
+  assert.deepEqual(lines, [
+    "info: raft.node: a elected leader b at term 2",
+    "info: raft.node: a changed leader from b to c at term 2",
+    "info: raft.node: a lost leader c at term 2",
+  ]);
+});
+
+test("a WAL sync that takes more than a second is logged", () => {
+  const { reactions, lines } = loggingReactions();
+  for (const durationMs of [1000, 1001]) reactions.walSynced(durationMs, false);
+  assert.deepEqual(lines, ["warn: slow fdatasync"]);
 });

@@ -8,11 +8,15 @@ import { RequestError, raftpb } from "@kvorum/proto";
 import type { ApplyOutcome } from "@kvorum/store";
 import type { MemberMetrics } from "./common/member-metrics.ts";
 import { promoteLessor } from "./leases/lease-promotion.ts";
+import { goDuration } from "./log/apply-timing.ts";
 import type { EffectLoopEvents } from "./log/effect-loop.ts";
 import type { MemberParts } from "./parts.ts";
 
 /** After its removal was applied, the member goes on that long: others hear of the commit. */
 const REMOVAL_DELAY_MS = 1000;
+
+/** A WAL sync that takes longer is logged, as in etcd. */
+const SLOW_SYNC_MS = 1000;
 
 export class Reactions implements EffectLoopEvents {
   readonly #parts: MemberParts;
@@ -20,6 +24,8 @@ export class Reactions implements EffectLoopEvents {
 
   /** The term in which this member led last. */
   #ledTerm = -1;
+  /** The leader that was last logged, or 0 for none. */
+  #leaderId = 0n;
 
   constructor(parts: MemberParts, metrics: MemberMetrics) {
     this.#parts = parts;
@@ -60,8 +66,14 @@ export class Reactions implements EffectLoopEvents {
   }
 
   walSynced(durationMs: number, isInline: boolean): void {
-    const { loopHolds, upkeep } = this.#parts;
+    const { logger, loopHolds, upkeep } = this.#parts;
     this.#metrics.walFsyncDuration.observe(durationMs / 1000);
+    if (durationMs > SLOW_SYNC_MS) {
+      logger.warn("slow fdatasync", {
+        took: goDuration(durationMs),
+        "expected-duration": goDuration(SLOW_SYNC_MS),
+      });
+    }
     if (isInline) loopHolds.note("wal_fsync", durationMs);
     upkeep.snapshots.afterSync();
   }
@@ -85,12 +97,24 @@ export class Reactions implements EffectLoopEvents {
 
   leaderChanged(leaderId: bigint): void {
     const { duties, leadership, leases, store, transfer } = this.#parts;
+    this.#logLeaderChange(leaderId);
     const wasLeader = leadership.isLeader;
     leadership.leaderChanged(leaderId);
     if (wasLeader && !leadership.isLeader) store.lessor.demote();
     transfer.leaderChanged(leaderId);
     if (leaderId !== 0n) leases.leaderChanged();
     duties.publication.check();
+  }
+
+  /** Uses etcd's text, which scripts and log alerts search for. */
+  #logLeaderChange(leaderId: bigint): void {
+    const { id, logger, node } = this.#parts;
+    const [from, to] = [this.#leaderId.toString(16), leaderId.toString(16)];
+    let change = `changed leader from ${from} to ${to}`;
+    if (leaderId === 0n) change = `lost leader ${from}`;
+    else if (this.#leaderId === 0n) change = `elected leader ${to}`;
+    this.#leaderId = leaderId;
+    logger.named("raft").info(`raft.node: ${id.toString(16)} ${change} at term ${node.term}`);
   }
 
   /** The first entry of the own term is applied: from here on this member may act as leader. */

@@ -1,32 +1,48 @@
-/** The alarms that a member raises: like any other request they go through the log. */
+/** The alarms that a member raises. They go through the Raft log like any other request. */
 
 import { etcdserverpb } from "@kvorum/proto";
+import type { Logger } from "@kvorum/telemetry";
 
 const { AlarmAction, AlarmType } = etcdserverpb;
 
+export interface AlarmProposalsOptions {
+  readonly id: bigint;
+  readonly logger: Pick<Logger, "warn">;
+  readonly store: {
+    readonly quotaBytes: number;
+    readonly alarms: { readonly hasNoSpace: boolean };
+  };
+  /** Calls `settled` once, when the alarm is applied or the proposal fails. */
+  readonly propose: (request: Uint8Array, settled: () => void) => void;
+}
+
 export class AlarmProposals {
-  readonly #ownId: bigint;
-  readonly #propose: (request: Uint8Array, settled: () => void) => void;
+  readonly #options: AlarmProposalsOptions;
   #isNoSpaceProposed = false;
 
-  /** @param propose - calls back once: the alarm is applied, or may never be. */
-  constructor(ownId: bigint, propose: (request: Uint8Array, settled: () => void) => void) {
-    this.#ownId = ownId;
-    this.#propose = propose;
+  constructor(options: AlarmProposalsOptions) {
+    this.#options = options;
   }
 
-  /** This member's store is full. Does nothing while the same proposal is under way. */
+  /** Proposes NOSPACE for this member, unless that proposal is already in flight. */
   raiseNoSpace(): void {
     if (this.#isNoSpaceProposed) return;
     this.#isNoSpaceProposed = true;
-    this.#propose(activation(AlarmType.NOSPACE, this.#ownId), () => {
+    const { id, logger, propose, store } = this.#options;
+    if (!store.alarms.hasNoSpace) {
+      logger.warn("message exceeded backend quota; raising alarm", {
+        "quota-size-bytes": store.quotaBytes,
+        error: "etcdserver: no space",
+      });
+    }
+    propose(activation(AlarmType.NOSPACE, id), () => {
       this.#isNoSpaceProposed = false;
     });
   }
 
-  /** The member's keys are not those of the others. */
+  /** Proposes CORRUPT for a member whose keys differ from those of its peers. */
   raiseCorrupt(memberId: bigint): void {
-    this.#propose(activation(AlarmType.CORRUPT, memberId), () => {});
+    this.#options.propose(activation(AlarmType.CORRUPT, memberId), () => {});
   }
 }
 

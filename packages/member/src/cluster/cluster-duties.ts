@@ -110,9 +110,13 @@ export class ClusterDuties {
       },
       { downgradeCheckMs: settings.downgradeCheckMs },
     );
-    this.alarms = new AlarmProposals(id, (request, settled) =>
-      proposer.propose(RequestField.ALARM, request, { settled, failed: settled }),
-    );
+    this.alarms = new AlarmProposals({
+      id,
+      logger,
+      store,
+      propose: (request, settled) =>
+        proposer.propose(RequestField.ALARM, request, { settled, failed: settled }),
+    });
     this.#hashPorts = {
       ownId: id,
       requests,

@@ -71,6 +71,6 @@ export class ApplyTiming {
   }
 }
 
-function goDuration(durationMs: number): string {
+export function goDuration(durationMs: number): string {
   return formatDuration(BigInt(Math.round(durationMs * 1e6)));
 }
