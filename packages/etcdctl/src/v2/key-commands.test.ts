@@ -1,0 +1,32 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { test } from "node:test";
+import { ScriptedTerminal } from "../testing/scripted-terminal.ts";
+import { runV2 } from "./run.ts";
+
+test("set explains how to read a v2 key, only on a terminal and without ETCDCTL_API=2", async (t) => {
+  const server = createServer((request, response) => {
+    request.resume();
+    response.setHeader("Content-Type", "application/json");
+    response.end(JSON.stringify({ action: "set", node: { key: "/k", value: "v" } }));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.after(() => server.close().closeAllConnections());
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const stderrOf = async (isInteractive: boolean, env: { [name: string]: string }) => {
+    const terminal = new ScriptedTerminal({ env });
+    terminal.isInteractive = isInteractive;
+    const exit = await runV2(["--no-sync", "--endpoints", endpoint, "set", "/k", "v"], terminal);
+    assert.deepEqual([exit, terminal.stdout], [0, "v\n"], terminal.stderr);
+    return terminal.stderr;
+  };
+
+  assert.match(
+    await stderrOf(true, {}),
+    /^Note: this is a v2 key\..*'ETCDCTL_API=2 etcdctl get'.*\n$/,
+  );
+  assert.equal(await stderrOf(false, {}), "");
+  assert.equal(await stderrOf(true, { ETCDCTL_API: "2" }), "");
+});
