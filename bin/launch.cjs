@@ -35,18 +35,19 @@ exports.launch = (command) => {
     console.error(`${command}: not built yet; run 'npm run build' in ${root}`);
     process.exit(1);
   }
+  explainUnavailableAddons(command);
   if (stale) import(pathToFileURL(main).href);
-  else requireOrExplain(bundle, command);
+  else require(bundle);
 };
 
-/** Reports a native addon that is missing or needs another C library in one line. */
-function requireOrExplain(bundle, command) {
-  try {
-    require(bundle);
-  } catch (error) {
-    if (error.code !== "ERR_DLOPEN_FAILED" && error.code !== "ERR_ADDON_MISSING") throw error;
-    const reason = error.message.split("\n")[0];
-    console.error(`${command}: needs Linux with glibc 2.34 or later, or macOS (${reason})`);
+/**
+ * Reports a native addon that is missing or needs another C library in one line. A try block would
+ * miss the commands that load their addons asynchronously, such as `etcdctl snapshot status`.
+ */
+function explainUnavailableAddons(command) {
+  process.on("uncaughtExceptionMonitor", (error) => {
+    if (error?.code !== "ERR_ADDON_UNAVAILABLE") return;
+    console.error(`${command}: ${error.message}`);
     process.exit(1);
-  }
+  });
 }

@@ -18,6 +18,22 @@ function requireFirst(names, onFailure) {
   }
   return onFailure(lastError);
 }
+/** Each loader reports a failure differently. bin/launch.cjs prints errors with this code as one line. */
+function unavailable(message, cause) {
+  return Object.assign(new Error(message, { cause }), { code: "ERR_ADDON_UNAVAILABLE" });
+}
+function unsupported(name, cause) {
+  let root = cause;
+  while (root.cause instanceof Error) root = root.cause;
+  const reason = \`cannot load \${name}: \${root.message.split("\\n")[0]}\`;
+  return unavailable(\`needs Linux with glibc 2.34 or later, or macOS (\${reason})\`, cause);
+}
+/** Loads an addon through its own wrapper, which searches all platforms. */
+function requireWrapper(name) {
+  return requireFirst([name], (cause) => {
+    throw unsupported(name.replace("/binding", ""), cause);
+  });
+}
 `;
 
 /** The replacement for each import, selected by its specifier and by the importing file. */
@@ -31,9 +47,8 @@ const addons = [
       const libc = isGlibc ? ".glibc" : isMusl ? ".musl" : "";
       const files = [\`abi\${versions.modules}\`, "napi"].map((abi) => \`\${name}/node.\${abi}\${libc}.node\`);
       module.exports = () => requireFirst(files, (cause) => {
-        if (cause.code !== "MODULE_NOT_FOUND") throw cause;
-        const message = \`\${name} is not installed; optional dependencies must not be omitted\`;
-        throw Object.assign(new Error(message, { cause }), { code: "ERR_ADDON_MISSING" });
+        if (isMusl || cause.code !== "MODULE_NOT_FOUND") throw unsupported("lmdb", cause);
+        throw unavailable(\`\${name} is not installed; optional dependencies must not be omitted\`, cause);
       });`,
   },
   {
@@ -41,14 +56,14 @@ const addons = [
     importer: /\/fs-native-extensions\//,
     text: `
       const path = \`fs-native-extensions/prebuilds/linux-\${arch}/fs-native-extensions.node\`;
-      module.exports = requireFirst(isGlibc ? [path] : [], () => require("fs-native-extensions/binding"));`,
+      module.exports = requireFirst(isGlibc ? [path] : [], () => requireWrapper("fs-native-extensions/binding"));`,
   },
   {
     filter: /^@node-rs\/crc32$/,
     importer: /./,
     text: `
       const name = \`@node-rs/crc32-linux-\${arch}-gnu\`;
-      module.exports = requireFirst(isGlibc ? [name] : [], () => require("@node-rs/crc32"));`,
+      module.exports = requireFirst(isGlibc ? [name] : [], () => requireWrapper("@node-rs/crc32"));`,
   },
   {
     // lmdb's default value encoding. The store always selects "binary".

@@ -50,6 +50,7 @@ import { GrpcMetrics } from "./metrics/grpc-metrics.ts";
 import { watchLoop } from "./metrics/loop-watch.ts";
 import {
   linuxFiles,
+  memoryUsage,
   readOpenFilesLimit,
   registerProcessMetrics,
 } from "./metrics/process-metrics.ts";
@@ -156,7 +157,7 @@ function lockStore({ disk }: GrpcMember, logger: Logger): void {
     lockMappedFile(realpathSync(join(disk.directory.snapDirectory, LMDB_FILE)));
   } catch (error) {
     if (!(error instanceof SystemCallError)) throw error;
-    const message = `--memory-mlock: ${error.message} (see ulimit -l)`;
+    const message = `--memory-mlock: ${error.message}`;
     logger.fatal("failed to lock memory", { error: message });
     throw new StartRefused(message);
   }
@@ -452,7 +453,7 @@ function createEdges(
     process: {
       commandLine: process.argv.slice(1),
       fileDescriptorLimit: descriptorLimit,
-      memoryUsage: () => process.memoryUsage(),
+      memoryUsage,
     },
     ...ports,
     log: logger,

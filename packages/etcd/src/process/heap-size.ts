@@ -8,6 +8,7 @@
 
 import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
+import { isAbsolute } from "node:path";
 import { nodeOptions, replaceProcess, v8FlagValue } from "@kvorum/server";
 import { cgroupMemoryLimit } from "./memory-limit.ts";
 
@@ -56,7 +57,8 @@ export function missingHeapFlags(limitBytes: number, options: readonly string[])
  * V8's defaults, which admission control protects just as well. Call this before any other work.
  */
 export function sizeHeap(): void {
-  if (process.platform !== "linux") return;
+  // Without /proc, `execPath` is only the name under which Node.js was started.
+  if (process.platform !== "linux" || !isAbsolute(process.execPath)) return;
   const limitBytes = cgroupMemoryLimit(readIfPossible);
   const { old, young } = missingHeapFlags(
     limitBytes < totalmem() ? limitBytes : Number.POSITIVE_INFINITY,

@@ -3,6 +3,7 @@
  * figures have Go's names where Node has an equal, so that readers of those find something.
  */
 
+import type { MemoryUsage } from "../metrics/process-metrics.ts";
 import type { HttpExchange } from "./exchange.ts";
 import type { MemberProbe, RaftStatus } from "./member-probe.ts";
 import { isGet } from "./plain-answer.ts";
@@ -10,7 +11,7 @@ import { isGet } from "./plain-answer.ts";
 export interface ProcessView {
   readonly commandLine: readonly string[];
   readonly fileDescriptorLimit: () => number;
-  readonly memoryUsage: () => NodeJS.MemoryUsage;
+  readonly memoryUsage: () => MemoryUsage;
 }
 
 export function answerDebugVars(

@@ -6,6 +6,7 @@
  */
 
 import { readdirSync, readFileSync } from "node:fs";
+import { getHeapStatistics } from "node:v8";
 import type { MetricsRegistry, MetricType } from "@kvorum/telemetry";
 import { Gauge } from "@kvorum/telemetry";
 
@@ -85,6 +86,23 @@ export function readOpenFilesLimit(files: ProcessFiles): number {
   }
 }
 
+export type MemoryUsage = Omit<NodeJS.MemoryUsage, "arrayBuffers">;
+
+/** Like `process.memoryUsage()`, which throws without /proc. The resident size is 0 in that case. */
+export function memoryUsage(): MemoryUsage {
+  try {
+    return process.memoryUsage();
+  } catch {
+    const heap = getHeapStatistics();
+    return {
+      rss: 0,
+      heapTotal: heap.total_heap_size,
+      heapUsed: heap.used_heap_size,
+      external: heap.external_memory,
+    };
+  }
+}
+
 function limitOf(limits: string, name: string): number {
   const line = limits.split("\n").find((one) => one.startsWith(name));
   const soft = line?.slice(name.length).trim().split(/ +/)[0];
@@ -128,10 +146,10 @@ export function registerProcessMetrics(
   files: ProcessFiles = linuxFiles,
 ): void {
   let facts: ProcessFacts;
-  let memory: NodeJS.MemoryUsage;
+  let memory: MemoryUsage;
   registry.onScrape(() => {
     facts = readProcessFacts(files);
-    memory = process.memoryUsage();
+    memory = memoryUsage();
   });
   for (const [name, type, help, fact] of declarations) {
     registry.add({

@@ -49,14 +49,26 @@ export function lockMappedFile(path: string): void {
   const library = new Library("mlock");
   const lock = library.call("int mlock2(size_t, size_t, int)");
   let count = 0;
-  for (const line of readFileSync("/proc/self/maps", "utf8").split("\n")) {
+  for (const line of readMappings().split("\n")) {
     const match = /^([0-9a-f]+)-([0-9a-f]+) (?:\S+ +){4}(.*)$/.exec(line);
     if (match === null || match[3] !== path) continue;
     const [start, end] = [BigInt(`0x${match[1]}`), BigInt(`0x${match[2]}`)];
-    if (lock(start, end - start, MLOCK_ONFAULT) !== 0) throw library.failure("mlock");
+    if (lock(start, end - start, MLOCK_ONFAULT) !== 0) {
+      throw new SystemCallError(`${library.failure("mlock").message} (see ulimit -l)`);
+    }
     count++;
   }
   if (count === 0) throw new SystemCallError(`mlock: ${path} is not mapped`);
+}
+
+function readMappings(): string {
+  try {
+    return readFileSync("/proc/self/maps", "utf8");
+  } catch (cause) {
+    throw new SystemCallError(`mlock: /proc must be mounted (${(cause as Error).message})`, {
+      cause,
+    });
+  }
 }
 
 /** Numbers of sched_setattr and sched_getattr, for which glibc has functions since 2.41 only. */

@@ -1,0 +1,138 @@
+/** The commands on unsupported platforms: without /proc, and with native addons that do not load. */
+
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { freePorts, repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+
+/** Arguments of `unshare` that run a command with /proc and /sys hidden in a private mount namespace. */
+const WITHOUT_PROC = [
+  ...["--mount", "--propagation", "private", "sh", "-c"],
+  'mount -t tmpfs none /proc && mount -t tmpfs none /sys && exec "$0" "$@"',
+] as const;
+
+const skip =
+  skipWithout("unshare") ||
+  (spawnSync("unshare", [...WITHOUT_PROC, "true"]).status === 0
+    ? false
+    : "mount namespaces are not permitted here");
+
+function bin(command: string): string {
+  return join(repositoryRoot, "bin", command);
+}
+
+function temporaryPath(t: TestContext): string {
+  const directory = TemporaryDirectory.create({ name: "platform" });
+  t.after(() => directory.remove());
+  return directory.path;
+}
+
+async function memberFlags(t: TestContext): Promise<{ client: string; flags: string[] }> {
+  const [client, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
+  const flags = [
+    ...["--data-dir", join(temporaryPath(t), "data")],
+    ...["--listen-client-urls", client!, "--advertise-client-urls", client!],
+    ...["--listen-peer-urls", peer!, "--initial-advertise-peer-urls", peer!],
+    ...["--initial-cluster", `default=${peer}`],
+  ];
+  return { client: client!, flags };
+}
+
+function runWithoutProc(command: string, args: readonly string[]) {
+  return spawnSync("unshare", [...WITHOUT_PROC, bin(command), ...args], {
+    encoding: "utf8",
+    timeout: 60_000,
+  });
+}
+
+test("a member, etcdctl and etcdutl work without /proc and /sys", { skip }, async (t) => {
+  const { client, flags } = await memberFlags(t);
+  const member = spawn("unshare", [...WITHOUT_PROC, bin("etcd"), ...flags]);
+  t.after(() => member.kill("SIGKILL"));
+  const closed = once(member, "close");
+  let log = "";
+  await new Promise<void>((resolve, reject) => {
+    member.stderr.on("data", (text) => {
+      log += String(text);
+      if (log.includes("ready to serve client requests")) resolve();
+    });
+    member.on("close", () => reject(new Error(`the member exited:\n${log}`)));
+  });
+  const etcdctl = (...args: string[]): string => {
+    const result = runWithoutProc("etcdctl", [
+      "--endpoints",
+      client,
+      "--command-timeout=30s",
+      ...args,
+    ]);
+    assert.equal(result.status, 0, result.stderr);
+    return result.stdout;
+  };
+  assert.equal(etcdctl("put", "key", "value"), "OK\n");
+  assert.equal(etcdctl("get", "key"), "key\nvalue\n");
+
+  const metrics = await (await fetch(`${client}/metrics`)).text();
+  assert.match(metrics, /^etcd_server_has_leader 1$/m);
+  assert.match(metrics, /^nodejs_heap_size_used_bytes [1-9]/m);
+  assert.doesNotMatch(metrics, /^process_resident_memory_bytes /m);
+  assert.match(await (await fetch(`${client}/debug/vars`)).text(), /"HeapAlloc":[1-9]/);
+
+  member.kill("SIGTERM");
+  assert.deepEqual(await closed, [null, "SIGTERM"]);
+  assert.doesNotMatch(log, /"level":"(error|fatal)"/);
+  assert.match(log, /raft\.node: \w+ elected leader \w+ at term \d+/);
+  const defrag = runWithoutProc("etcdutl", ["defrag", ...flags.slice(0, 2)]);
+  assert.equal(defrag.status, 0, defrag.stderr);
+});
+
+test("--memory-mlock without /proc fails with the cause", { skip }, async (t) => {
+  const { flags } = await memberFlags(t);
+  const { status, stderr } = runWithoutProc("etcd", [...flags, "--memory-mlock"]);
+  assert.equal(status, 1);
+  assert.match(stderr, /"fatal".*--memory-mlock: mlock: \/proc must be mounted/);
+});
+
+/** Runs a command for which loading any addon whose path contains `addon` fails, as it does on musl. */
+function runWithBrokenAddon(t: TestContext, addon: string, [command, ...args]: readonly string[]) {
+  const directory = temporaryPath(t);
+  const preloaded = join(directory, "preloaded.cjs");
+  writeFileSync(
+    preloaded,
+    `const { dlopen } = process;
+    process.dlopen = (...args) => {
+      if (!args[1].includes(${JSON.stringify(addon)})) return dlopen(...args);
+      const error = new Error("Error loading shared library ld-linux.so.2\\n(needed by the addon)");
+      throw Object.assign(error, { code: "ERR_DLOPEN_FAILED" });
+    };`,
+  );
+  return spawnSync(bin(command!), args, {
+    cwd: directory,
+    encoding: "utf8",
+    env: { ...process.env, NODE_OPTIONS: `--require=${preloaded}` },
+    timeout: 60_000,
+  });
+}
+
+for (const [addon, ...words] of [
+  ["lmdb", "etcd", "--version"],
+  ["crc32", "etcd", "--version"],
+  ["fs-native-extensions", "etcd", "--version"],
+  [".node", "etcdutl", "snapshot", "status", "backup.db"],
+  [".node", "etcdctl", "snapshot", "status", "backup.db"],
+  [".node", "etcdctl", "backup", "--data-dir", "data", "--backup-dir", "backup"],
+] as const) {
+  test(`${words.join(" ")} prints one line if ${addon} cannot be loaded`, (t) => {
+    const { status, stderr } = runWithBrokenAddon(t, addon, words);
+    const line = `^${words[0]}: needs Linux with glibc 2\\.34 or later, or macOS \\(cannot load .+\\)\\n$`;
+    assert.match(stderr, new RegExp(line));
+    assert.equal(status, 1);
+  });
+}
+
+test("etcdctl starts without native addons", (t) => {
+  const { status, stderr } = runWithBrokenAddon(t, ".node", ["etcdctl", "version"]);
+  assert.deepEqual({ status, stderr }, { status: 0, stderr: "" });
+});
