@@ -1,0 +1,147 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { utf8ToBytes } from "@kvorum/base";
+import { settled } from "@kvorum/base/testing";
+import { acquireLock, tryLock } from "./lock.ts";
+import { waitForOwner } from "./queue.ts";
+import { MemoryStore, text } from "./testing/memory-store.ts";
+
+const name = utf8ToBytes("jobs");
+
+function setUp() {
+  const store = new MemoryStore();
+  /** The keys of the acquired locks, in order of acquisition. */
+  const acquired: string[] = [];
+  const lock = async (leaseId: bigint, signal?: AbortSignal) => {
+    const result = await acquireLock(store.calls(signal), { name, leaseId });
+    acquired.push(text(result.key));
+    return result;
+  };
+  return { store, acquired, lock };
+}
+
+test("the key of a lock is named after its lease in unsigned hexadecimal", async () => {
+  const { store, lock } = setUp();
+  const { key, revision } = await lock(-2n);
+  assert.equal(text(key), "jobs/fffffffffffffffe");
+  assert.equal(store.get(text(key))?.lease, -2n);
+  assert.equal(store.get(text(key))?.createRevision, revision);
+});
+
+test("waiters acquire the lock one at a time, in arrival order, with increasing revisions", async () => {
+  const { store, acquired, lock } = setUp();
+  const locks = Promise.all([lock(3n), lock(1n), lock(2n)]);
+  await settled();
+  assert.deepEqual(acquired, ["jobs/3"]);
+  assert.deepEqual(store.watchedKeys, ["jobs/3", "jobs/1"], "each watches only its predecessor");
+  store.delete("jobs/3");
+  await settled();
+  assert.deepEqual(acquired, ["jobs/3", "jobs/1"]);
+  store.expireLease(1n);
+  const revisions = (await locks).map(({ revision }) => revision);
+  assert.deepEqual(revisions, [2, 3, 4]);
+  assert.deepEqual(store.watchedKeys, []);
+});
+
+test("a retry with the same lease keeps its queue position", async () => {
+  const { store, lock } = setUp();
+  const first = await lock(1n);
+  store.put("jobs/2", "", 2n);
+  assert.equal((await lock(1n)).revision, first.revision);
+  assert.deepEqual(store.keys, ["jobs/1", "jobs/2"]);
+});
+
+test("a canceled waiter withdraws its key, and its successor still waits for the holder", async () => {
+  const { store, acquired, lock } = setUp();
+  const controller = new AbortController();
+  await lock(1n);
+  const canceled = lock(2n, controller.signal);
+  const successor = lock(3n);
+  await settled();
+  controller.abort();
+  await assert.rejects(canceled, { name: "AbortError" });
+  await settled();
+  assert.deepEqual(store.keys, ["jobs/1", "jobs/3"]);
+  assert.deepEqual(acquired, ["jobs/1"]);
+  store.delete("jobs/1");
+  assert.equal(text((await successor).key), "jobs/3");
+});
+
+test("a waiter whose lease expired fails with SessionExpired", async () => {
+  const { store, lock } = setUp();
+  await lock(1n);
+  const waiting = lock(2n);
+  await settled();
+  store.expireLease(2n);
+  store.delete("jobs/1");
+  await assert.rejects(waiting, { code: "SessionExpired" });
+});
+
+test("a waiter neither claims nor withdraws a key that was recreated under its name", async () => {
+  const { store, lock } = setUp();
+  await lock(1n);
+  const waiting = lock(2n);
+  await settled();
+  store.delete("jobs/2");
+  store.put("jobs/2", "", 2n);
+  store.delete("jobs/1");
+  await assert.rejects(waiting, { code: "SessionExpired" });
+  assert.deepEqual(store.keys, ["jobs/2"]);
+});
+
+test("foreign keys under the name neither block the lock nor hide its holder", async () => {
+  const { store, acquired, lock } = setUp();
+  store.put("jobs/0");
+  store.put("jobs/config", "", 9n);
+  store.put("jobs/nested/8", "", 8n);
+  await lock(1n);
+  for (let i = 0; i < 25; i++) store.put(`jobs/item-${i}`);
+  const waiting = lock(2n);
+  await settled();
+  assert.deepEqual(acquired, ["jobs/1"]);
+  store.delete("jobs/1");
+  assert.equal(text((await waiting).key), "jobs/2");
+});
+
+test("a waiter acquires the lock if the release was compacted before it saw the event", async () => {
+  const { store, lock } = setUp();
+  await lock(1n);
+  const waiting = lock(2n);
+  await settled();
+  store.delete("jobs/1");
+  store.compact();
+  assert.equal(text((await waiting).key), "jobs/2");
+});
+
+test("a waiter whose watch is canceled fails with LostWatcher and withdraws its key", async () => {
+  const { store, lock } = setUp();
+  await lock(1n);
+  const waiting = lock(2n);
+  await settled();
+  store.cancelWatches();
+  await assert.rejects(waiting, { code: "LostWatcher" });
+  assert.deepEqual(store.keys, ["jobs/1"]);
+});
+
+test("tryLock takes a free lock, and leaves no key if the lock is held", async () => {
+  const store = new MemoryStore();
+  assert.equal(text((await tryLock(store.calls(), { name, leaseId: 1n }))?.key), "jobs/1");
+  assert.equal(await tryLock(store.calls(), { name, leaseId: 2n }), null);
+  assert.deepEqual(store.keys, ["jobs/1"]);
+});
+
+test("waitForOwner waits for the current holder only", async () => {
+  const store = new MemoryStore();
+  await waitForOwner(store.calls(), name);
+  store.put("jobs/1", "", 1n);
+  store.put("jobs/2", "", 2n);
+  let isReleased = false;
+  void waitForOwner(store.calls(), name).then(() => {
+    isReleased = true;
+  });
+  await settled();
+  assert.equal(isReleased, false);
+  store.delete("jobs/1");
+  await settled();
+  assert.equal(isReleased, true);
+});
