@@ -1,0 +1,184 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { raftpb } from "@kvorum/proto";
+import { MessageType } from "@kvorum/raft";
+import { MAX_HOLD_MS } from "../common/limits.ts";
+import type { ArrivedStore } from "../disk/store-replacement.ts";
+import { CONF_STATE, createLoopFixture } from "../testing/loop-fixture.ts";
+
+const DATA = Uint8Array.of(7);
+
+/** A message from member 2 in term 1. */
+function message(type: number, fields: Partial<raftpb.Message> = {}): raftpb.Message {
+  return { ...raftpb.createMessage(), type, from: 2n, to: 1n, term: 1, ...fields };
+}
+
+function append(index: number, commit = 0): raftpb.Message {
+  const entries = [{ ...raftpb.createEntry(), Index: index, Term: 1, Data: DATA }];
+  const logTerm = index === 1 ? 0 : 1;
+  return message(MessageType.MsgApp, { index: index - 1, logTerm, entries, commit });
+}
+
+function snapshot(index: number): [raftpb.Message, ArrivedStore] {
+  const metadata = { index, term: 1, confState: CONF_STATE };
+  const offer = message(MessageType.MsgSnap, { snapshot: { data: null, metadata } });
+  return [offer, { index } as ArrivedStore];
+}
+
+/** Member 1 follows member 2 and has applied entry 1. */
+function follower() {
+  const fixture = createLoopFixture();
+  fixture.loop.receive([append(1, 1)]);
+  fixture.effects();
+  assert.deepEqual([fixture.loop.leaderId, fixture.loop.appliedIndex], [2n, 1]);
+  return fixture;
+}
+
+/** Member 1 leads and has applied entry 1. Only member 2 responds. */
+function leader() {
+  const fixture = createLoopFixture();
+  const { loop, node } = fixture;
+  loop.run(() => node.campaign());
+  loop.receive([message(MessageType.MsgVoteResp)]);
+  loop.receive([message(MessageType.MsgAppResp, { index: 1 })]);
+  fixture.effects();
+  assert.deepEqual([loop.leaderId, loop.appliedIndex], [1n, 1]);
+  return fixture;
+}
+
+test("a follower acknowledges entries only after an inline sync", () => {
+  const { loop, effects } = follower();
+  loop.receive([append(2)]);
+  assert.deepEqual(effects(), ["sync entry 2", "MsgAppResp to 2 up to 2"]);
+});
+
+test("entries that arrive during an asynchronous sync are acknowledged after the next one", () => {
+  const { loop, wal, effects } = follower();
+  wal.isCutDue = true;
+  for (const index of [2, 3, 4]) loop.receive([append(index)]);
+  assert.deepEqual(effects(), ["start sync entry 2"]);
+  wal.finishSync();
+  assert.deepEqual(effects(), ["MsgAppResp to 2 up to 2", "start sync entry 3, entry 4"]);
+  assert.equal(loop.isBusy, true);
+  wal.finishSync();
+  assert.deepEqual(effects(), ["MsgAppResp to 2 up to 3", "MsgAppResp to 2 up to 4"]);
+  assert.equal(loop.isBusy, false);
+});
+
+test("after a slow inline sync, the next sync is asynchronous", () => {
+  const { loop, wal, effects } = follower();
+  wal.lastSyncMs = MAX_HOLD_MS + 1;
+  loop.receive([append(2)]);
+  loop.receive([append(3)]);
+  assert.deepEqual(effects(), ["sync entry 2", "MsgAppResp to 2 up to 2", "start sync entry 3"]);
+});
+
+test("a vote is sent only after it is durable", () => {
+  const { loop, wal, effects } = createLoopFixture();
+  wal.isCutDue = true;
+  loop.receive([message(MessageType.MsgVote)]);
+  assert.deepEqual([effects(), loop.isVoting], [["start sync term 1 vote 2"], true]);
+  wal.finishSync();
+  assert.deepEqual([effects(), loop.isVoting], [["MsgVoteResp to 2"], false]);
+});
+
+test("a candidate requests votes only after its new term is durable", () => {
+  const { loop, node, effects } = createLoopFixture();
+  loop.run(() => node.campaign());
+  assert.deepEqual(effects(), ["sync term 1 vote 1", "MsgVote to 2", "MsgVote to 3"]);
+});
+
+test("a leader sends appends before its local sync, and applies after a quorum has them", () => {
+  const { loop, effects } = leader();
+  loop.propose(1, DATA);
+  assert.deepEqual(effects(), ["MsgApp to 2 up to 2", "sync entry 2"]);
+  loop.receive([message(MessageType.MsgAppResp, { index: 2 })]);
+  assert.ok(effects().includes("apply 2"));
+});
+
+test("a leader counts itself toward the quorum only after its local sync", () => {
+  const { loop, wal, effects } = leader();
+  wal.isCutDue = true;
+  loop.propose(1, DATA);
+  effects();
+  loop.receive([message(MessageType.MsgAppResp, { index: 2 })]);
+  assert.deepEqual([effects(), loop.committedIndex], [[], 1]);
+  wal.finishSync();
+  assert.ok(effects().includes("apply 2"));
+});
+
+test("the proposals of one event-loop iteration share one append and one sync", () => {
+  const { loop, effects } = leader();
+  for (const id of [1, 2, 3]) loop.propose(id, DATA);
+  assert.deepEqual(effects(), ["MsgApp to 2 up to 4", "sync entry 2, entry 3, entry 4"]);
+});
+
+test("proposeAsLeader never forwards to another leader", () => {
+  const { loop, effects } = follower();
+  assert.deepEqual([loop.proposeAsLeader([DATA]), effects()], [false, []]);
+  assert.equal(leader().loop.proposeAsLeader([DATA]), true);
+});
+
+test("a linearizable read waits until its read index is applied", () => {
+  const { loop, readIndexes, effects } = follower();
+  const servedAt: number[] = [];
+  readIndexes.add((error) => servedAt.push(error === null ? loop.appliedIndex : -1), 0);
+  loop.schedule();
+  assert.deepEqual(effects(), ["MsgReadIndex to 2"]);
+  const entries = [{ ...raftpb.createEntry(), Data: Uint8Array.of(1) }];
+  loop.receive([message(MessageType.MsgReadIndexResp, { index: 2, entries }), append(2, 1)]);
+  effects();
+  assert.deepEqual(servedAt, []);
+  loop.receive([append(3, 2)]);
+  effects();
+  assert.deepEqual(servedAt, [2]);
+});
+
+for (const mode of ["inline", "asynchronous"]) {
+  test(`a failed ${mode} sync stops the loop, and nothing is acknowledged or applied`, () => {
+    const { loop, wal, failures, effects } = follower();
+    const error = new Error("EIO");
+    if (mode === "inline") wal.error = error;
+    else wal.isCutDue = true;
+    loop.receive([append(2, 2)]);
+    if (mode !== "inline") {
+      assert.deepEqual(effects(), ["start sync entry 2"]);
+      wal.finishSync(error);
+    }
+    wal.error = null;
+    loop.receive([append(3, 3)]);
+    loop.propose(1, DATA);
+    assert.deepEqual([effects(), failures, loop.hasStopped], [[], [error], true]);
+  });
+}
+
+test("a sync that completes after stop() acknowledges nothing", () => {
+  const { loop, wal, failures, effects } = follower();
+  wal.isCutDue = true;
+  loop.receive([append(2)]);
+  loop.stop();
+  wal.finishSync();
+  assert.deepEqual([effects(), failures], [["start sync entry 2"], []]);
+});
+
+test("a snapshot is synced, then installed, then acknowledged; later entries wait for it", () => {
+  const { loop, installs, failures, effects } = follower();
+  assert.equal(loop.takeSnapshot(...snapshot(10)), true);
+  assert.deepEqual(effects(), ["save snapshot file", "sync snapshot 10", "install store"]);
+  loop.receive([append(11, 11)]);
+  assert.deepEqual([effects(), loop.isReplacingStore], [[], true]);
+  installs[0]!();
+  assert.deepEqual(effects(), [
+    "sync entry 11",
+    "MsgAppResp to 2 up to 10",
+    "MsgAppResp to 2 up to 11",
+    "apply 11",
+  ]);
+  assert.deepEqual([loop.isReplacingStore, failures], [false, []]);
+});
+
+test("a snapshot at or below the commit index is not installed", () => {
+  const { loop, effects } = follower();
+  assert.equal(loop.takeSnapshot(...snapshot(1)), false);
+  assert.deepEqual(effects(), ["MsgAppResp to 2 up to 1"]);
+});
