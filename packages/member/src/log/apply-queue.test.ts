@@ -4,30 +4,18 @@ import { Scheduler } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import type { ApplyOutcome, WatchHub } from "@kvorum/store";
+import { EMPTY_OUTCOME } from "../testing/loop-fixture.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 
-const OUTCOME: ApplyOutcome = {
-  requestField: 0,
-  requestId: 0n,
-  answer: null,
-  error: null,
-  confChange: null,
-  raiseNoSpace: false,
-  compaction: null,
-  keyspace: null,
-  fault: null,
-  isReplay: false,
-};
-
 /** Entries are applied at once, or in as many steps as `stepsOf` says, and carry their index as id. */
-function make(options: { stepsOf?: ReadonlyMap<number, number> } = {}) {
+function make(options: { stepsOf?: ReadonlyMap<number, number>; appliedIndex?: number } = {}) {
   const log: string[] = [];
   const time = new FakeTime();
   let begun = { index: 0, stepsLeft: 0 };
   const step = (isOver: () => boolean): ApplyOutcome | null => {
     while (--begun.stepsLeft > 0) if (isOver()) return null;
     return {
-      ...OUTCOME,
+      ...EMPTY_OUTCOME,
       requestId: BigInt(begun.index),
       confChange: begun.index === 100 ? raftpb.createConfChange() : null,
     };
@@ -60,7 +48,7 @@ function make(options: { stepsOf?: ReadonlyMap<number, number> } = {}) {
     },
     clock: time,
     scheduler: new Scheduler({ clock: time, timers: time }, 0),
-    appliedIndex: 4,
+    appliedIndex: options.appliedIndex ?? 4,
     run: (turn) => {
       log.push("turn");
       turn();
@@ -96,7 +84,7 @@ test("entries are applied in order, then their waiters are settled, then raft he
 });
 
 test("a conf change goes to raft, and what it comes to into the store, before its waiter hears", () => {
-  const { queue, taken } = make();
+  const { queue, taken } = make({ appliedIndex: 99 });
   queue.add(committed(100));
   assert.deepEqual(taken().slice(1, 4), ["voters 1", "applied 100", "settled 100"]);
   assert.equal(queue.changesCount, 1);
@@ -151,4 +139,21 @@ test("after stop() nothing more is applied", () => {
   queue.stop();
   time.advance(1000);
   assert.equal(queue.appliedIndex, appliedIndex);
+});
+
+test("a skipped or repeated index fails an assertion before the entry is applied", () => {
+  for (const index of [4, 6]) {
+    const { queue, taken } = make();
+    assert.throws(() => queue.add(committed(index)), /not consecutive/);
+    assert.deepEqual(taken(), ["hold"]);
+  }
+});
+
+test("continueFrom() requires an empty queue and a newer index", () => {
+  const { queue } = make({ stepsOf: new Map([[11, 3]]) });
+  assert.throws(() => queue.continueFrom(4), /not newer/);
+  queue.continueFrom(10);
+  queue.endFirstRun();
+  queue.add(committed(11));
+  assert.throws(() => queue.continueFrom(20), /waiting to be applied/);
 });

@@ -6,7 +6,7 @@
  * everything without yielding, because no client is served yet.
  */
 
-import type { Clock, Scheduler } from "@kvorum/base";
+import { assert, type Clock, type Scheduler } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import type { ApplyOutcome, Store } from "@kvorum/store";
@@ -112,6 +112,8 @@ export class ApplyQueue {
 
   /** A snapshot took the place of the store, which is at this index now. */
   continueFrom(index: number): void {
+    assert(this.isEmpty, "the store was replaced while entries were waiting to be applied");
+    assert(index > this.#appliedIndex, "a snapshot is not newer than the applied index");
     this.#appliedIndex = this.#settledIndex = index;
   }
 
@@ -150,6 +152,7 @@ export class ApplyQueue {
   /** False where some of the entry is left. */
   #applyEntry(entry: raftpb.Entry, nowMs: number): boolean {
     const { clock, entryTimes, node, proposals, store } = this.#options;
+    assert(entry.Index === this.#appliedIndex + 1, "committed entries are not consecutive");
     if (!this.#isEntryBegun) entryTimes?.applying(entry.Index, clock.monotonicMs());
     const outcome = this.#isEntryBegun
       ? store.goOnApplying(this.#slice.isOver)

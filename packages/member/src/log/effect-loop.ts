@@ -368,7 +368,8 @@ export class EffectLoop {
           this.#events.storeReplaced({ index, term });
           this.run(() => {
             this.#applying.continueFrom(index);
-            const held = this.#heldAppends!;
+            const held = this.#heldAppends;
+            assert(held !== null, "a store replacement completed twice");
             this.#heldAppends = null;
             this.#appendToLog(message);
             for (const later of held) this.#append(later);
@@ -382,6 +383,8 @@ export class EffectLoop {
   #appendToLog(message: raftpb.Message): void {
     let hardState: raftpb.HardState | null = null;
     if (message.term !== 0 || message.vote !== 0n || message.commit !== 0) {
+      assert(message.term >= this.#lastHardState.term, "the term in the hard state decreased");
+      assert(message.commit >= this.#committedIndex, "the commit index decreased");
       hardState = { term: message.term, vote: message.vote, commit: message.commit };
       this.#lastHardState = hardState;
       this.#committedIndex = hardState.commit;

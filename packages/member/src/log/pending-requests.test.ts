@@ -42,3 +42,9 @@ test("failAll() settles every waiter that is left", () => {
   assert.deepEqual(log, ["a Stopped"]);
   assert.equal(proposals.withdraw(1), null);
 });
+
+test("add() fails an assertion if the ID is already pending", () => {
+  const proposals = new PendingRequests(0);
+  proposals.add(1, recorder([], "a"), 0);
+  assert.throws(() => proposals.add(1, recorder([], "b"), 0), /already pending/);
+});

@@ -6,6 +6,7 @@
  * with another member's prefix is nobody's here.
  */
 
+import { assert } from "@kvorum/base";
 import type { RequestError } from "@kvorum/proto";
 import type { Waiter } from "../common/interfaces.ts";
 
@@ -29,7 +30,9 @@ export class PendingRequests {
   }
 
   add(idLow: number, waiter: Waiter, nowMs: number): void {
+    const { size } = this.#pending;
     this.#pending.set(idLow, { waiter, proposedMs: nowMs });
+    assert(this.#pending.size > size, "a request ID is already pending");
   }
 
   /** The waiter of an applied entry, which is forgotten with this call. */

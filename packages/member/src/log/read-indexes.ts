@@ -7,6 +7,7 @@
  * timeout.
  */
 
+import { assert } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { RawNode, ReadState } from "@kvorum/raft";
 
@@ -123,7 +124,9 @@ export class ReadIndexes {
 
   #ask(round: Round, node: RawNode, nowMs: number): void {
     const context = this.#nextContext();
-    round.contexts.add(keyOf(context));
+    const key = keyOf(context);
+    assert(!round.contexts.has(key), "a read index context was reused");
+    round.contexts.add(key);
     round.askedMs = nowMs;
     node.readIndex(context);
   }

@@ -93,3 +93,15 @@ test("who leaves the queue is never started, and a full queue refuses", () => {
   assert.equal(budget.usedBytes, 0);
   assert.equal(budget.waitingCount, 0);
 });
+
+test("misuse of a ticket fails an assertion and leaves the accounting unchanged", () => {
+  const { budget, enter } = site(100);
+  const running = enter(a, "running", 60);
+  const waiting = enter(b, "waiting", 50);
+  assert.throws(() => waiting.take(1), /before it was admitted/);
+  assert.throws(() => waiting.hasRead(), /before it was admitted/);
+  assert.throws(() => running.give(1), /more memory than it took/);
+  running.leave();
+  assert.throws(() => running.leave(), /twice/);
+  assert.equal(budget.usedBytes, 50);
+});

@@ -3,6 +3,8 @@
  * belongs to the client with the fewest running reads, so a greedy client delays only itself.
  */
 
+import { assert } from "@kvorum/base";
+
 /** Optional memory is granted only while less than this share of the budget is in use. */
 const OPTIONAL_SHARE = 3 / 4;
 
@@ -15,7 +17,7 @@ export interface ReadTicket {
   give(bytes: number): void;
   /** The read has started to send, so it no longer counts toward `maxReading`. */
   hasRead(): void;
-  /** Returns all memory, or leaves the queue. */
+  /** Returns all memory, or leaves the queue. Must be called only once. */
   leave(): void;
 }
 
@@ -57,11 +59,14 @@ export class ReadBudget {
     if (this.#waiting.size >= this.#maxWaiting) return null;
     let extraBytes = 0;
     let isReading = true;
+    let hasLeft = false;
     const stopReading = (): void => {
       if (isReading) this.#readingCount--;
       isReading = false;
     };
     const take = (more: number): void => {
+      assert(!this.#waiting.has(waiter), "a read took memory before it was admitted");
+      assert(extraBytes + more >= 0, "a read returned more memory than it took");
       extraBytes += more;
       this.usedBytes += more;
     };
@@ -80,10 +85,13 @@ export class ReadBudget {
         this.#admit();
       },
       hasRead: () => {
+        assert(!this.#waiting.has(waiter), "a read started to send before it was admitted");
         stopReading();
         this.#admit();
       },
       leave: () => {
+        assert(!hasLeft, "a read left the budget twice");
+        hasLeft = true;
         if (!this.#waiting.delete(waiter)) {
           stopReading();
           const running = this.#running.get(client)! - 1;

@@ -12,7 +12,7 @@
  * while a snapshot is on its way to a follower.
  */
 
-import type { Clock } from "@kvorum/base";
+import { assert, type Clock } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import { purgeSegments } from "@kvorum/storage";
 import { encodeSnapshotTree, memberIdText } from "@kvorum/store";
@@ -151,6 +151,7 @@ export class Snapshots {
     const { disk, logger, recorded } = this.#options;
     const { index, confState } = snapshot;
     if (index < this.#lastIndex) return;
+    assert(this.#pending === null, "the previous snapshot record is not durable yet");
     disk.wal.saveSnapshot(snapshot);
     this.#pending = { index, syncs: disk.wal.isSyncing ? 2 : 1 };
     recorded();
@@ -182,6 +183,7 @@ export class Snapshots {
   #termAt(index: number): number {
     const terms = this.#terms;
     while (terms.length > 1 && terms[1]!.index <= index) terms.shift();
+    assert(terms[0]!.index <= index, "the term of the snapshot index is no longer known");
     return terms[0]!.term;
   }
 }
