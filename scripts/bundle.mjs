@@ -42,7 +42,7 @@ const commands = [...launcher.commands, ...launcher.tools];
  */
 const lateParts = {
   "etcd-discovery": "etcd/dist/discovery/discover.js",
-  "etcd-http-proxy": "etcd/dist/http-proxy/run-proxy.js",
+  "etcd-http-proxy": "etcd/dist/proxy/run-http-proxy.js",
   "etcd-proxy": "etcd/dist/proxy/run-proxy.js",
   ...Object.fromEntries(
     readdirSync(join(root, "packages", "extensions", "src"))

@@ -13,8 +13,8 @@ import { type Logger, ServiceManager } from "@kvorum/telemetry";
 import { corruptionAdvice } from "./corruption-advice.ts";
 import { startWithDiscovery } from "./discovery/start.ts";
 import type { SurplusMember } from "./discovery/url-members.ts";
+import type { RunningProxy } from "./http-proxy/http-proxy.ts";
 import { isProxyDirectory } from "./http-proxy/proxy-directory.ts";
-import type { RunningProxy } from "./http-proxy/run-proxy.ts";
 import { optimiseEarly } from "./process/compilation.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
 import { applyNiceness } from "./process/priority.ts";
@@ -139,7 +139,7 @@ function isSurplus(error: unknown): error is SurplusMember {
 async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
   let proxy: RunningProxy;
   try {
-    const { startProxy } = await import("./http-proxy/run-proxy.ts");
+    const { startProxy } = await import("./proxy/run-http-proxy.ts");
     proxy = await startProxy(config, log);
   } catch (error) {
     log.fatal("the proxy cannot start", { error: describeStartupFailure(error).error });

@@ -41,8 +41,8 @@ test("HttpForwarding keeps a member whose answer a client does not wait for", as
   const forwarding = new HttpForwarding({
     endpoints,
     tls,
-    metrics: new ProxyMetrics(),
-    times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 } as never,
+    metrics: new ProxyMetrics(() => {}),
+    times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 },
   });
   t.after(() => forwarding.close());
   let handled: Promise<void> | null = null;

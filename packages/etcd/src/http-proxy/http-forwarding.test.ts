@@ -44,27 +44,16 @@ test("HttpForwarding asks members alone, whatever server a target names", async 
     refreshIntervalMs: 30_000,
     failureWaitMs: 5000,
     peerUrls: [memberUrl],
-    requests: {
-      members: async () => ({
-        clusterId: 1n,
-        members: [{ ID: 1n, name: "a", isLearner: false, peerURLs: [], clientURLs: [memberUrl] }],
-      }),
-    },
+    requests: { members: async () => ({ members: [{ peerURLs: [], clientURLs: [memberUrl] }] }) },
+    isRequestError: (error) => error instanceof Error,
     remember: () => {},
   });
   await endpoints.start();
   const forwarding = new HttpForwarding({
     endpoints,
-    metrics: new ProxyMetrics(),
+    metrics: new ProxyMetrics(() => {}),
     tls: () => noTls,
-    times: {
-      mode: "on",
-      refreshIntervalMs: 30_000,
-      failureWaitMs: 5000,
-      dialTimeoutMs: 0,
-      writeTimeoutMs: 0,
-      readTimeoutMs: 0,
-    },
+    times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 },
   });
   const proxy = createServer((incoming, response) => void forwarding.handle(incoming, response));
   const port = await listen(proxy);

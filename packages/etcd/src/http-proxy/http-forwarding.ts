@@ -6,7 +6,6 @@
 import type { IncomingHttpHeaders, IncomingMessage, ServerResponse } from "node:http";
 import { finished } from "node:stream";
 import { HttpClient, readBody } from "@kvorum/net";
-import type { ServerConfig } from "@kvorum/server";
 import { MAX_BODY_BYTES, MAX_IDLE_CONNECTIONS } from "./limits.ts";
 import type { MemberEndpoints } from "./member-endpoints.ts";
 import type { MemberTls } from "./member-tls.ts";
@@ -18,11 +17,18 @@ const hopHeaders: ReadonlySet<string> = new Set([
   ...["te", "trailers", "transfer-encoding", "upgrade"],
 ]);
 
+/** A timeout of 0 does not apply. */
+export interface ForwardingTimeouts {
+  readonly dialTimeoutMs: number;
+  readonly writeTimeoutMs: number;
+  readonly readTimeoutMs: number;
+}
+
 export interface ForwardingOptions {
   readonly endpoints: MemberEndpoints;
   /** For one new connection. */
   readonly tls: () => MemberTls;
-  readonly times: ServerConfig["proxy"];
+  readonly times: ForwardingTimeouts;
   readonly metrics: ProxyMetrics;
 }
 

@@ -1,9 +1,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemClock } from "@kvorum/http2";
-import { PeerRequestError } from "@kvorum/peer";
 import { Logger } from "@kvorum/telemetry";
 import { MemberEndpoints } from "./member-endpoints.ts";
+
+class RequestError extends Error {}
+const isRequestError = (error: unknown) => error instanceof RequestError;
 
 test("MemberEndpoints goes on when the addresses cannot be stored", async () => {
   const lines: string[] = [];
@@ -18,10 +20,11 @@ test("MemberEndpoints goes on when the addresses cannot be stored", async () => 
   };
   const endpoints = new MemberEndpoints({
     log,
+    isRequestError,
     refreshIntervalMs: 30_000,
     failureWaitMs: 5000,
     peerUrls: ["http://127.0.0.1:3"],
-    requests: { members: async () => ({ clusterId: 1n, members: [member] }) },
+    requests: { members: async () => ({ members: [member] }) },
     remember: () => {
       throw new Error("ENOSPC: no space left on device, write");
     },
@@ -48,12 +51,13 @@ test("MemberEndpoints says why no member told the others", async () => {
   const log = Logger.create({ level: "warn", format: "json", sinks: [sink], clock: systemClock });
   const endpoints = new MemberEndpoints({
     log,
+    isRequestError,
     refreshIntervalMs: 30_000,
     failureWaitMs: 5000,
     remember() {},
     peerUrls: ["http://a:1", "http://b:1"],
     requests: {
-      members: ([url]) => Promise.reject(new PeerRequestError(`no way to ${url}`)),
+      members: ([url]) => Promise.reject(new RequestError(`no way to ${url}`)),
     },
   });
   try {

@@ -1,20 +1,33 @@
 /**
- * The client URLs of the live members: asked for again and again from any member that answers, in a
- * new order each time, without those that have just failed.
+ * The members' client URLs. They are refreshed periodically from any member that responds, and
+ * shuffled each time. URLs that failed recently are skipped.
  */
 
-import type { HttpPeerRequests } from "@kvorum/peer";
-import { PeerRequestError } from "@kvorum/peer";
 import type { Logger } from "@kvorum/telemetry";
 import { EMPTY_REFRESH_MS, MEMBERS_TIMEOUT_MS } from "./limits.ts";
 
+interface MemberUrls {
+  readonly peerURLs: readonly string[];
+  readonly clientURLs: readonly string[];
+}
+
+/** Requests the member list from peer URLs. */
+export interface MemberRequests {
+  members(
+    peerUrls: readonly string[],
+    limits: { readonly timeoutMs: number },
+  ): Promise<{ readonly members: readonly MemberUrls[] }>;
+}
+
 export interface MemberEndpointsOptions {
   readonly peerUrls: readonly string[];
-  readonly requests: Pick<HttpPeerRequests, "members">;
+  readonly requests: MemberRequests;
+  /** After such an error, the next peer URL is tried. Other errors are rethrown. */
+  readonly isRequestError: (error: unknown) => error is Error;
   readonly refreshIntervalMs: number;
   readonly failureWaitMs: number;
   readonly log: Logger;
-  /** After each look at the members. It may fail, as when the disk is full. */
+  /** Called after each successful refresh. May throw, for example if the disk is full. */
   readonly remember: (peerUrls: readonly string[]) => void;
 }
 
@@ -31,7 +44,7 @@ export class MemberEndpoints {
     this.#peerUrls = options.peerUrls;
   }
 
-  /** Resolves when the members have been looked for once. */
+  /** Resolves after the first refresh. */
   async start(): Promise<void> {
     await this.#refresh();
     if (this.#hasStopped) return;
@@ -46,12 +59,12 @@ export class MemberEndpoints {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  /** All that are known. */
+  /** All known URLs. */
   get all(): readonly string[] {
     return this.#urls;
   }
 
-  /** Those to try, in this order. */
+  /** The URLs to try, in order. */
   available(): readonly string[] {
     const nowMs = performance.now();
     return this.#urls.filter((url) => (this.#failedUntilMs.get(url) ?? 0) <= nowMs);
@@ -62,9 +75,9 @@ export class MemberEndpoints {
   }
 
   async #refresh(): Promise<void> {
-    const { requests, log } = this.#options;
+    const { requests, isRequestError, log } = this.#options;
     const reasons: string[] = [];
-    // One by one: a dead member must not stand in the way of the others for long.
+    // Each URL has a separate timeout, so that a dead member does not delay the others for long.
     for (const peerUrl of this.#peerUrls) {
       try {
         const limits = { timeoutMs: MEMBERS_TIMEOUT_MS };
@@ -80,7 +93,7 @@ export class MemberEndpoints {
         this.#remember(peerUrls);
         return;
       } catch (error) {
-        if (!(error instanceof PeerRequestError)) throw error;
+        if (!isRequestError(error)) throw error;
         reasons.push(`${peerUrl}: ${error.message}`);
       }
     }
@@ -88,7 +101,7 @@ export class MemberEndpoints {
     log.warn("could not get cluster response", { urls: this.#peerUrls, error });
   }
 
-  /** What is remembered only matters after a restart, so the proxy goes on without. */
+  /** The stored URLs matter only after a restart, so a failure is logged and the proxy continues. */
   #remember(peerUrls: readonly string[]): void {
     const { log, remember } = this.#options;
     try {

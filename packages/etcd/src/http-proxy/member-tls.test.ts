@@ -6,7 +6,6 @@ import type { AddressInfo, Server } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import type { TLSSocket } from "node:tls";
-import type { ServerConfig } from "@kvorum/server";
 import { OpensslAuthority, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { HttpForwarding } from "./http-forwarding.ts";
 import type { MemberEndpoints } from "./member-endpoints.ts";
@@ -38,9 +37,9 @@ test("a proxy shows the certificate that its files have now, and an old one whil
   const files = { certFile: used.cert, keyFile: used.key, caFile: authority.cert };
   const forwarding = new HttpForwarding({
     tls: memberTls(files),
-    metrics: new ProxyMetrics(),
+    metrics: new ProxyMetrics(() => {}),
     endpoints: { available: () => [url], fail() {} } as unknown as MemberEndpoints,
-    times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 } as ServerConfig["proxy"],
+    times: { dialTimeoutMs: 0, writeTimeoutMs: 0, readTimeoutMs: 0 },
   });
   const proxy = createServer((incoming, response) => void forwarding.handle(incoming, response));
   const port = await listen(proxy);

@@ -1,15 +1,14 @@
 /**
- * What a proxy counts, at its own `/metrics`: names and labels are those of etcd's proxy. Requests of
- * HTTP/2 connections, which pass unread, are not among them.
+ * The proxy's `/metrics`, with the names and labels of etcd's proxy. HTTP/2 requests are not counted,
+ * because they are tunneled without being parsed.
  */
 
-import { registerProcessMetrics } from "@kvorum/server";
 import { Counter, Histogram, Labelled, MetricsRegistry } from "@kvorum/telemetry";
 
 /** Seconds: 0.5 ms to 2 s. */
 const HANDLING_BOUNDS = Array.from({ length: 13 }, (_, i) => 0.0005 * 2 ** i);
 
-/** Why a request, or one attempt to forward it, came to nothing. */
+/** Why a request, or one attempt to forward it, failed. */
 export type DropReason = "zero_endpoints" | "failed_sending_request" | "failed_getting_response";
 
 export class ProxyMetrics {
@@ -19,7 +18,7 @@ export class ProxyMetrics {
   readonly #dropped = new Labelled(["method", "proxying_error"], () => new Counter());
   readonly #durations = new Labelled(["method"], () => new Histogram(HANDLING_BOUNDS));
 
-  constructor() {
+  constructor(registerProcessMetrics: (registry: MetricsRegistry) => void) {
     registerProcessMetrics(this.#registry);
     const counters = [
       ["etcd_proxy_requests_total", "Requests that came in.", this.#requests],

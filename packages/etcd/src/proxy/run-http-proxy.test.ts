@@ -9,7 +9,7 @@ import { decideStart } from "@kvorum/server";
 import { Logger } from "@kvorum/telemetry";
 import { freePorts, OpensslAuthority, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { processSurroundings } from "../process/surroundings.ts";
-import { startProxy } from "./run-proxy.ts";
+import { startProxy } from "./run-http-proxy.ts";
 
 async function listen(server: Server): Promise<string> {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));

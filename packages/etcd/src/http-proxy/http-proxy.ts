@@ -1,0 +1,134 @@
+/**
+ * The proxy of `etcd --proxy`. It listens on the client URLs without being a member, and forwards
+ * requests to the current members. docs/spec/v2-api.md 12.
+ */
+
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { TlsPaths, TlsSettings } from "@kvorum/net";
+import { EXPOSITION_CONTENT_TYPE, type Logger, type MetricsRegistry } from "@kvorum/telemetry";
+import { GrpcTunnel } from "./grpc-tunnel.ts";
+import { answerHalfClosed } from "./half-closed.ts";
+import { answer, type ForwardingTimeouts, HttpForwarding } from "./http-forwarding.ts";
+import { MAX_CONNECTIONS } from "./limits.ts";
+import { MemberEndpoints, type MemberRequests } from "./member-endpoints.ts";
+import { type MemberTls, memberTls } from "./member-tls.ts";
+import { readPeerUrls, writePeerUrls } from "./proxy-directory.ts";
+import { ProxyMetrics } from "./proxy-metrics.ts";
+
+export interface HttpProxySettings extends ForwardingTimeouts {
+  readonly mode: "on" | "readonly";
+  /** How long a member is skipped after a failure. */
+  readonly failureWaitMs: number;
+  readonly refreshIntervalMs: number;
+}
+
+/** The bound client ports, and a client for the members' peer URLs. */
+export interface HttpProxyListeners {
+  readonly peerRequests: MemberRequests;
+  /** Connections wait until this is called. */
+  serve(servers: { readonly http2: GrpcTunnel | null; readonly http: Server }): void;
+  /** Resolves when the ports are free. */
+  close(): Promise<void>;
+}
+
+export interface HttpProxyOptions {
+  readonly log: Logger;
+  readonly dataDir: string;
+  readonly settings: HttpProxySettings;
+  /** For connections to the members' client URLs. */
+  readonly tlsPaths: TlsPaths;
+  /** Called only if the data directory contains no peer URLs. */
+  readonly initialPeerUrls: () => Promise<readonly string[]>;
+  readonly listen: (maxConnections: number) => Promise<HttpProxyListeners>;
+  /** Distinguishes a failure of `peerRequests` from a bug. */
+  readonly isPeerRequestError: (error: unknown) => error is Error;
+  readonly registerProcessMetrics: (registry: MetricsRegistry) => void;
+}
+
+export interface RunningProxy {
+  stop(): Promise<void>;
+}
+
+/** @throws if the data directory, a certificate or a port cannot be used */
+export async function startHttpProxy(options: HttpProxyOptions): Promise<RunningProxy> {
+  const { log, dataDir, settings } = options;
+  const peerUrls = readPeerUrls(dataDir) ?? (await options.initialPeerUrls());
+  const tls = memberTls(options.tlsPaths);
+  const listeners = await options.listen(MAX_CONNECTIONS);
+  const endpoints = new MemberEndpoints({
+    peerUrls,
+    log,
+    requests: listeners.peerRequests,
+    isRequestError: options.isPeerRequestError,
+    refreshIntervalMs: settings.refreshIntervalMs,
+    failureWaitMs: settings.failureWaitMs,
+    remember: (urls) => writePeerUrls(dataDir, urls),
+  });
+  writePeerUrls(dataDir, peerUrls);
+  const metrics = new ProxyMetrics(options.registerProcessMetrics);
+  const forwarding = new HttpForwarding({ endpoints, tls, times: settings, metrics });
+  // The tunnel cannot distinguish reads from writes, so a read-only proxy rejects HTTP/2.
+  const tunnel =
+    settings.mode === "readonly"
+      ? null
+      : new GrpcTunnel({
+          endpoints,
+          tls: tunnelTls(tls, log),
+          dialTimeoutMs: settings.dialTimeoutMs,
+        });
+  const server = createServer({ keepAliveTimeout: 0, requestTimeout: 0 }, (request, response) => {
+    const [path] = (request.url ?? "/").split("?", 1);
+    if (path === "/metrics") {
+      response.writeHead(200, { "Content-Type": EXPOSITION_CONTENT_TYPE }).end(metrics.expose());
+    } else if (settings.mode === "readonly" && request.method !== "GET") {
+      response.writeHead(501, { "Content-Length": 0 }).end();
+    } else if (path === "/v2/config/local/proxy") {
+      answerEndpoints(request, response, endpoints.all);
+    } else {
+      forwarding.handle(request, response).catch((error: unknown) => {
+        log.debug("a request could not be read", { error: String(error) });
+        answer(response, 500, "httpproxy: the request could not be read");
+      });
+    }
+  });
+  answerHalfClosed(server);
+  await endpoints.start();
+  listeners.serve({ http2: tunnel, http: server });
+  log.info("ready to proxy client requests", { mode: settings.mode, endpoints: endpoints.all });
+  return {
+    stop: async () => {
+      endpoints.stop();
+      await listeners.close();
+      tunnel?.close();
+      forwarding.close();
+      server.closeAllConnections();
+    },
+  };
+}
+
+/**
+ * The TLS settings for gRPC. They omit a certificate that names a user, because members with
+ * --client-cert-auth would authenticate every client as that user. The members' JSON gateway does not
+ * take a user from the certificate.
+ */
+function tunnelTls(tls: () => MemberTls, log: Logger): () => TlsSettings {
+  const { user } = tls();
+  if (user !== "") {
+    log.warn(
+      "gRPC is forwarded without the proxy's certificate, since that names a user; members that demand a certificate refuse it",
+      { "common-name": user },
+    );
+  }
+  return () => tls().anonymous;
+}
+
+function answerEndpoints(
+  request: IncomingMessage,
+  response: ServerResponse,
+  endpoints: readonly string[],
+): void {
+  const headers = { "Content-Type": "text/plain; charset=utf-8" };
+  if (request.method === "GET") {
+    response.writeHead(200, headers).end(`${JSON.stringify({ endpoints })}\n`);
+  } else response.writeHead(405, { ...headers, Allow: "GET" }).end("Method Not Allowed\n");
+}

@@ -1,0 +1,58 @@
+/** `etcd --proxy`: connects the HTTP proxy to the server's configuration, listeners and discovery. */
+
+import { resolve } from "node:path";
+import { resolveSrv } from "@kvorum/client";
+import type { TlsPaths } from "@kvorum/net";
+import { PeerRequestError } from "@kvorum/peer";
+import { openClientDoor, registerProcessMetrics, type ServerConfig } from "@kvorum/server";
+import type { Logger } from "@kvorum/telemetry";
+import { type RunningProxy, startHttpProxy } from "../http-proxy/http-proxy.ts";
+
+/** @throws if the data directory, a certificate or a port cannot be used */
+export function startProxy(config: ServerConfig, log: Logger): Promise<RunningProxy> {
+  return startHttpProxy({
+    log,
+    dataDir: resolve(config.dataDir),
+    // The mode is "off" if the data directory or the discovery fallback selected the proxy.
+    settings: { ...config.proxy, mode: config.proxy.mode === "readonly" ? "readonly" : "on" },
+    tlsPaths: tlsPaths(config),
+    initialPeerUrls: () => initialPeerUrls(config, log),
+    listen: (maxConnections) => openClientDoor(config, log, { maxConnections }),
+    isPeerRequestError: (error) => error instanceof PeerRequestError,
+    registerProcessMetrics,
+  });
+}
+
+/** The client files if they include a certificate, otherwise the peer files. */
+function tlsPaths({ clientTls, peerTls }: ServerConfig): TlsPaths {
+  const side = clientTls.certFile === "" ? peerTls : clientTls;
+  return {
+    certFile: side.clientCertFile || side.certFile,
+    keyFile: side.clientKeyFile || side.keyFile,
+    caFile: side.trustedCaFile || peerTls.trustedCaFile,
+  };
+}
+
+/** The peer URLs from --initial-cluster, or from the configured discovery method. */
+async function initialPeerUrls(config: ServerConfig, log: Logger): Promise<readonly string[]> {
+  const { initialCluster, discovery } = config;
+  if (initialCluster !== "") return urlsOf(initialCluster);
+  if (discovery.url !== "") {
+    const { clusterByUrl } = await import("../discovery/url-members.ts");
+    return urlsOf(await clusterByUrl(config, log));
+  }
+  if (discovery.endpoints.length > 0) {
+    throw new Error("a proxy finds members by --discovery or --discovery-srv");
+  }
+  if (discovery.srvDomain === "") return [];
+  const { peerUrlsByDns } = await import("../discovery/dns-members.ts");
+  return await peerUrlsByDns(discovery, resolveSrv);
+}
+
+/** Extracts the URLs from `name=url,name=url`. */
+function urlsOf(initialCluster: string): readonly string[] {
+  return initialCluster
+    .split(",")
+    .filter((pair) => pair !== "")
+    .map((pair) => pair.slice(pair.indexOf("=") + 1));
+}
