@@ -2,6 +2,8 @@
 
 import { systemTimers } from "@kvorum/http2";
 import { MemberRemoved } from "@kvorum/member";
+import { isProxyDirectory } from "@kvorum/proxy/directory";
+import type { RunningProxy } from "@kvorum/proxy/http";
 import {
   decideStart,
   PANIC_EXIT_CODE,
@@ -13,8 +15,6 @@ import { type Logger, ServiceManager } from "@kvorum/telemetry";
 import { corruptionAdvice } from "./corruption-advice.ts";
 import { startWithDiscovery } from "./discovery/start.ts";
 import type { SurplusMember } from "./discovery/url-members.ts";
-import type { RunningProxy } from "./http-proxy/http-proxy.ts";
-import { isProxyDirectory } from "./http-proxy/proxy-directory.ts";
 import { optimiseEarly } from "./process/compilation.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
 import { applyNiceness } from "./process/priority.ts";

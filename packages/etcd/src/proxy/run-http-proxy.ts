@@ -4,9 +4,9 @@ import { resolve } from "node:path";
 import { resolveSrv } from "@kvorum/client";
 import type { TlsPaths } from "@kvorum/net";
 import { PeerRequestError } from "@kvorum/peer";
+import { type RunningProxy, startHttpProxy } from "@kvorum/proxy/http";
 import { openClientDoor, registerProcessMetrics, type ServerConfig } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
-import { type RunningProxy, startHttpProxy } from "../http-proxy/http-proxy.ts";
 
 /** @throws if the data directory, a certificate or a port cannot be used */
 export function startProxy(config: ServerConfig, log: Logger): Promise<RunningProxy> {
