@@ -1,11 +1,20 @@
 /** Keeps programs working that were written against the first release of `@kvorum/server`. */
 
 import { systemClock, systemTimers } from "@kvorum/http2";
+import type { Bootstrap, BootstrapMember } from "@kvorum/member";
 import type { Logger } from "@kvorum/telemetry";
+import { newBootstrap } from "./cluster/bootstrap.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { Extension } from "./extensions/extension.ts";
 import { type RunningServer, startServer as start } from "./server.ts";
 import type { Ports } from "./server-ports.ts";
+
+/** @deprecated Use `Bootstrap`. */
+export type Founding = Bootstrap;
+/** @deprecated Use `BootstrapMember`. */
+export type FoundingMember = BootstrapMember;
+/** @deprecated Use `newBootstrap()`. */
+export const newFounding = newBootstrap;
 
 /** Resolved at run time only, because the extensions are built after this package. */
 const EXTENSIONS_PACKAGE: string = "@kvorum/extensions";
