@@ -98,4 +98,4 @@ export const directAddons = {
 };
 
 /** Packages whose JavaScript is part of the bundles. Their binaries stay in node_modules. */
-export const bundledPackages = ["lmdb", "fs-native-extensions", "@node-rs/crc32"];
+export const bundledPackages = ["lmdb", "fs-native-extensions", "@node-rs/crc32", "lossless-json"];

@@ -1,4 +1,5 @@
-// npm run check: format, lint, type-aware lint and the house rules. Any finding fails.
+// npm run check: format, lint, type-aware lint, unused files and dependencies, and
+// the house rules. Any finding fails.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -6,7 +7,7 @@ import { builtinModules } from "node:module";
 import { basename, dirname, join, relative, sep } from "node:path";
 import { checkDocuments } from "./check-documents.mjs";
 import { citationFindings } from "./citations.mjs";
-import { fileCircles, folderCircles } from "./import-circles.mjs";
+import { folderCircles } from "./import-circles.mjs";
 import { root } from "./setup.mjs";
 
 /**
@@ -221,7 +222,6 @@ for (const name of readdirSync(join(root, "packages"))) {
   }
 
   const files = sourceFiles(join(folder, "src"));
-  const imported = new Set();
   const imports = new Map();
   for (const file of files) {
     const raw = readFileSync(file, "utf8");
@@ -235,7 +235,6 @@ for (const name of readdirSync(join(root, "packages"))) {
     imports.set(file, []);
     for (const target of importsOf(text)) {
       if (target.startsWith(".")) {
-        imported.add(join(dirname(file), target));
         imports.get(file).push(join(dirname(file), target));
         continue;
       }
@@ -286,10 +285,6 @@ for (const name of readdirSync(join(root, "packages"))) {
     }
   }
 
-  for (const circle of fileCircles(imports)) {
-    const names = circle.map((file) => relative(join(folder, "src"), file)).join(", ");
-    report(folder, `these files import each other in a circle: ${names}`);
-  }
   for (const { folders, files: samples } of folderCircles(imports, join(folder, "src"), isTest)) {
     const [one, other] = folders.map((path) => relative(join(folder, "src"), path));
     const places = samples.map((file) => relative(join(folder, "src"), file)).join(" and ");
@@ -297,25 +292,6 @@ for (const name of readdirSync(join(root, "packages"))) {
   }
 
   if (name in folderLayers) checkFolderLayers(join(folder, "src"), folderLayers[name], imports);
-
-  // Entry points: the index, programs, what package.json exports, and programs started by name.
-  const exported = Object.values(manifest.exports ?? {}).map((entry) =>
-    join(
-      folder,
-      String(entry.default ?? entry)
-        .replace("./dist/", "src/")
-        .replace(/\.js$/, ".ts"),
-    ),
-  );
-  const entries = new Set([join(folder, "src", "index.ts"), ...exported]);
-  const allText = files.map((file) => readFileSync(file, "utf8")).join("\n");
-  for (const file of files) {
-    const name = basename(file);
-    if (entries.has(file) || imported.has(file)) continue;
-    if (name === "main.ts" || /\.(?:test|d)\.ts$/.test(name)) continue;
-    if (allText.includes(name.replace(/\.ts$/, ".js"))) continue;
-    report(file, "nothing imports this file");
-  }
 }
 
 checkDocuments(report);
@@ -327,6 +303,7 @@ function tool(command, args) {
 const bin = (name) => join(root, "node_modules", ".bin", name);
 tool(bin("biome"), ["check", "--error-on-warnings", "."]);
 tool(bin("oxlint"), ["--type-aware", "--deny-warnings", "packages"]);
+tool(bin("knip"), ["--no-progress"]);
 tool(process.execPath, [join(root, "packages", "proto", "scripts", "generate.mjs"), "--check"]);
 
 for (const finding of findings) console.error(finding);

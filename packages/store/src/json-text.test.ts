@@ -20,10 +20,10 @@ test("parseJson() keeps 64-bit integers exact", () => {
 
 test("parseJson() equals JSON.parse on text without integers beyond 2^53", () => {
   const plain = (value: JsonValue): unknown => {
-    if (value instanceof Map) {
-      return Object.fromEntries([...value].map(([name, item]) => [name, plain(item)]));
-    }
     if (Array.isArray(value)) return value.map(plain);
+    if (typeof value === "object" && value !== null) {
+      return Object.fromEntries(Object.entries(value).map(([name, item]) => [name, plain(item)]));
+    }
     return typeof value === "bigint" ? Number(value) : value;
   };
   for (const text of [
@@ -37,7 +37,7 @@ test("parseJson() equals JSON.parse on text without integers beyond 2^53", () =>
   }
 });
 
-test("parseJson() refuses what is no JSON", () => {
+test("parseJson() rejects invalid JSON", () => {
   for (const text of [
     "",
     "{",
@@ -51,6 +51,11 @@ test("parseJson() refuses what is no JSON", () => {
     "nul",
     "01",
     "+1",
+    ".5",
+    "1.",
+    "1e",
+    "-",
+    "\ufeff1",
     "1 2",
     "[1 2]",
     "\\",
@@ -67,4 +72,29 @@ test("parseJson() is linear on hostile text", () => {
   assert.equal((parseJson(text) as string).length, 500_000);
   assert.throws(() => parseJson("[".repeat(1_000_000)), JsonError);
   assert.equal(typeof parseJson("9".repeat(1_000_000)), "number");
+});
+
+test("parseJson() uses the last of duplicate keys", () => {
+  assert.deepEqual(parseJson('{"a":1,"a":null,"b":[],"b":{},"c":2,"c":3}'), {
+    a: null,
+    b: {},
+    c: 3n,
+  });
+});
+
+test("parseJson() treats __proto__ as an ordinary key", () => {
+  const object = parseJson('{"__proto__":{"id":1}}');
+  assert.equal(Object.getPrototypeOf(object), Object.prototype);
+  assert.deepEqual(Object.entries(object!), [["__proto__", { id: 1n }]]);
+});
+
+test("parseJson() accepts a value inside at most 64 arrays and objects", () => {
+  const nested = (depth: number, inner: string) => "[".repeat(depth) + inner + "]".repeat(depth);
+  for (const inner of ["true", "[ ]", "{}", '"\\"[[{{"']) {
+    const text = nested(64, inner);
+    assert.deepEqual(parseJson(text), JSON.parse(text), inner);
+    assert.throws(() => parseJson(nested(65, inner)), /nested too deeply/, inner);
+  }
+  assert.throws(() => parseJson(`{"a":${nested(64, "1")},"a":1}`), /nested too deeply/);
+  assert.throws(() => parseJson(`["]]\\\\",${nested(64, "1")}]`), /nested too deeply/);
 });

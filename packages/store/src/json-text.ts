@@ -1,41 +1,47 @@
 /**
- * JSON as Go's encoding/json writes and reads it, for the few records that members exchange and
- * store as text. 64-bit ids are exact: integers are read as bigint and written as decimals, never
- * as doubles. Strings are escaped as Go escapes them, HTML characters included, so that the bytes
- * equal those of a Go member.
+ * JSON as Go's encoding/json writes and reads it, for the membership records that members exchange
+ * and store. Integers are parsed as bigint, so 64-bit IDs stay exact. Strings are escaped as in Go,
+ * including HTML characters, so that the bytes equal those of a Go member.
  *
- * Not a general parser: depth and shape are limited to what these records need.
+ * Parsing runs during apply. Every member must accept and reject the same input, also after an
+ * upgrade of `lossless-json`.
  */
 
-/** Bytes that are no JSON text. */
+import { parse } from "lossless-json";
+
+/** The input is not valid JSON, or does not have the expected shape. */
 export class JsonError extends Error {
   override readonly name = "JsonError";
 }
 
-/** Integers are bigint, other numbers number. Objects are maps in the order of the text. */
+/** Integers are bigint; all other numbers are number. */
 export type JsonValue = null | boolean | bigint | number | string | JsonValue[] | JsonObject;
-export type JsonObject = Map<string, JsonValue>;
-
-/** Nesting beyond this is refused. The snapshot tree needs eight levels. */
-const MAX_DEPTH = 64;
-
-const NUMBER = /-?(?:0|[1-9][0-9]*)(\.[0-9]+)?([eE][+-]?[0-9]+)?/y;
-// biome-ignore lint/suspicious/noControlCharactersInRegex: those JSON forbids inside strings
-const PLAIN_TEXT = /[^"\\\u0000-\u001f]*/y;
-const SPACE = /[ \t\n\r]*/y;
-
-/** @throws JsonError. Of members named twice in one object the last counts, as in Go. */
-export function parseJson(text: string): JsonValue {
-  const parser = new Parser(text);
-  const value = parser.value(0);
-  parser.end();
-  return value;
+export interface JsonObject {
+  readonly [name: string]: JsonValue;
 }
 
-/** A string as Go's json.Marshal writes it, quotes included. */
+/** The maximum number of arrays and objects around a value. */
+const MAX_DEPTH = 64;
+/** No 64-bit integer is longer, and converting a very long literal to bigint is slow. */
+const MAX_INTEGER_LENGTH = 20;
+
+/** If an object has duplicate keys, the last one takes precedence, as in Go. @throws JsonError */
+export function parseJson(text: string): JsonValue {
+  checkDepth(text);
+  try {
+    return parse(text, null, {
+      parseNumber,
+      onDuplicateKey: ({ newValue }) => newValue,
+    }) as JsonValue;
+  } catch (error) {
+    throw error instanceof SyntaxError ? new JsonError(error.message) : error;
+  }
+}
+
+/** Quotes and escapes a string as Go's json.Marshal does. */
 export function jsonString(text: string): string {
-  // JSON.stringify does quotes, backslashes and control characters as Go (1.22 and later) does;
-  // Go's HTML escapes come on top.
+  // JSON.stringify escapes quotes, backslashes and control characters like Go 1.22 and later.
+  // Go also escapes HTML characters.
   return JSON.stringify(text).replace(/[<>&\u2028\u2029]/g, (char) => {
     return `\\u${char.charCodeAt(0).toString(16).padStart(4, "0")}`;
   });
@@ -45,120 +51,28 @@ export function jsonStrings(texts: readonly string[]): string {
   return `[${texts.map(jsonString).join(",")}]`;
 }
 
-class Parser {
-  readonly #text: string;
-  #offset = 0;
+function parseNumber(literal: string): bigint | number {
+  const isInteger = literal.length <= MAX_INTEGER_LENGTH && !/[.eE]/.test(literal);
+  return isInteger ? BigInt(literal) : Number(literal);
+}
 
-  constructor(text: string) {
-    this.#text = text;
-  }
-
-  value(depth: number): JsonValue {
-    if (depth > MAX_DEPTH) throw this.#error("nested too deeply");
-    this.#skipSpace();
-    switch (this.#text[this.#offset]) {
-      case "{":
-        return this.#object(depth);
-      case "[":
-        return this.#array(depth);
-      case '"':
-        return this.#string();
-      case "t":
-        return this.#word("true", true);
-      case "f":
-        return this.#word("false", false);
-      case "n":
-        return this.#word("null", null);
-      default:
-        return this.#number();
+/** The parser is recursive. Without a fixed limit, the result would depend on the stack size. */
+function checkDepth(text: string): void {
+  let depth = 0;
+  let isInString = false;
+  for (let offset = 0; offset < text.length; offset++) {
+    const char = text[offset]!;
+    if (isInString) {
+      if (char === "\\") offset++;
+      else if (char === '"') isInString = false;
+    } else if (char === "]" || char === "}") {
+      depth--;
+    } else if (depth > MAX_DEPTH && !" \t\n\r".includes(char)) {
+      throw new JsonError(`nested too deeply at position ${offset}`);
+    } else if (char === "[" || char === "{") {
+      depth++;
+    } else if (char === '"') {
+      isInString = true;
     }
-  }
-
-  end(): void {
-    this.#skipSpace();
-    if (this.#offset !== this.#text.length) throw this.#error("text after the value");
-  }
-
-  #object(depth: number): JsonObject {
-    const object: JsonObject = new Map();
-    this.#offset++;
-    this.#skipSpace();
-    if (this.#take("}")) return object;
-    for (;;) {
-      this.#skipSpace();
-      if (this.#text[this.#offset] !== '"') throw this.#error("member name expected");
-      const name = this.#string();
-      this.#skipSpace();
-      if (!this.#take(":")) throw this.#error("colon expected");
-      object.set(name, this.value(depth + 1));
-      this.#skipSpace();
-      if (this.#take("}")) return object;
-      if (!this.#take(",")) throw this.#error("comma expected");
-    }
-  }
-
-  #array(depth: number): JsonValue[] {
-    const array: JsonValue[] = [];
-    this.#offset++;
-    this.#skipSpace();
-    if (this.#take("]")) return array;
-    for (;;) {
-      array.push(this.value(depth + 1));
-      this.#skipSpace();
-      if (this.#take("]")) return array;
-      if (!this.#take(",")) throw this.#error("comma expected");
-    }
-  }
-
-  #string(): string {
-    const start = this.#offset++;
-    for (;;) {
-      PLAIN_TEXT.lastIndex = this.#offset;
-      this.#offset += PLAIN_TEXT.exec(this.#text)![0].length;
-      const char = this.#text[this.#offset];
-      if (char === '"') break;
-      // Escapes are only stepped over here; JSON.parse reads the whole literal below.
-      if (char !== "\\" || this.#offset + 2 > this.#text.length) {
-        throw this.#error("unterminated string");
-      }
-      this.#offset += 2;
-    }
-    this.#offset++;
-    try {
-      return JSON.parse(this.#text.slice(start, this.#offset)) as string;
-    } catch {
-      throw this.#error("malformed string");
-    }
-  }
-
-  #number(): bigint | number {
-    NUMBER.lastIndex = this.#offset;
-    const match = NUMBER.exec(this.#text);
-    if (match === null) throw this.#error("value expected");
-    this.#offset += match[0].length;
-    const isInteger = match[1] === undefined && match[2] === undefined;
-    // No integer of these records has more digits; a longer one is not worth a bigint's time.
-    return isInteger && match[0].length <= 20 ? BigInt(match[0]) : Number(match[0]);
-  }
-
-  #word<T>(word: string, value: T): T {
-    if (!this.#text.startsWith(word, this.#offset)) throw this.#error("value expected");
-    this.#offset += word.length;
-    return value;
-  }
-
-  #take(char: string): boolean {
-    if (this.#text[this.#offset] !== char) return false;
-    this.#offset++;
-    return true;
-  }
-
-  #skipSpace(): void {
-    SPACE.lastIndex = this.#offset;
-    this.#offset += SPACE.exec(this.#text)![0].length;
-  }
-
-  #error(what: string): JsonError {
-    return new JsonError(`${what} at offset ${this.#offset}`);
   }
 }

@@ -18,7 +18,11 @@ test("parseExactJson() leaves digits in strings, fractions and names alone", () 
   });
 });
 
-test("parseExactJson() refuses what is no JSON", () => {
+test("parseExactJson() uses the last of duplicate keys", () => {
+  assert.deepEqual(parseExactJson('{"id":1,"id":2}'), { id: 2n });
+});
+
+test("parseExactJson() rejects invalid JSON", () => {
   for (const text of ["", "{", "[1,]", '{"a":01}', '"\\', "12 13", "nul", "[1 2]", "-", "1.e5"]) {
     assert.throws(() => parseExactJson(text), SyntaxError, text);
   }

@@ -1,26 +1,19 @@
 /**
- * JSON whose integers may need all 64 bits: an id read as a double would be another id.
+ * JSON with 64-bit integers, such as member IDs, which a double would round.
  * docs/spec/peer-protocol.md 8.1 and 13.
  */
 
-/** Strings are stepped over whole, so that digits inside of them are left alone. */
-const STRING_OR_NUMBER = /"(?:[^"\\]|\\.)*"|-?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]+)?/gs;
-/** No integer of 64 bits has more digits, and a longer one is not worth a bigint's time. */
-const INTEGER = /^-?(?:0|[1-9][0-9]{0,19})$/;
-/** Marks an integer on its way through JSON.parse. */
-const MARKED = /^\0-?[0-9]+$/;
+import { parse } from "lossless-json";
 
-/**
- * What JSON.parse gives, but integers are bigint. (A string of a NUL and digits becomes one too;
- * nobody has reason to send one.) The shape is for the caller to check. @throws SyntaxError
- */
+/** No 64-bit integer has more digits, and converting a very long literal to bigint is slow. */
+const INTEGER = /^-?[0-9]{1,20}$/;
+
+/** Like JSON.parse, but integers are bigint. The caller checks the shape. @throws SyntaxError */
 export function parseExactJson(text: string): unknown {
-  const marked = text.replace(STRING_OR_NUMBER, (token) =>
-    INTEGER.test(token) ? `"\\u0000${token}"` : token,
-  );
-  return JSON.parse(marked, (_name, value: unknown) =>
-    typeof value === "string" && MARKED.test(value) ? BigInt(value.slice(1)) : value,
-  );
+  return parse(text, null, {
+    parseNumber: (literal) => (INTEGER.test(literal) ? BigInt(literal) : Number(literal)),
+    onDuplicateKey: ({ newValue }) => newValue,
+  });
 }
 
 /** An unsigned 64-bit integer from its decimal digits, or null. */

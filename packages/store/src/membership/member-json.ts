@@ -102,9 +102,9 @@ function attributeFields(member: Member): string {
 }
 
 function memberOf(object: JsonObject): Member {
-  const id = object.get("id") ?? 0n;
+  const id = object["id"] ?? 0n;
   if (typeof id !== "bigint" || id < 0n || id >= 1n << 64n) throw new JsonError("id is no uint64");
-  const name = object.get("name") ?? "";
+  const name = object["name"] ?? "";
   if (typeof name !== "string") throw new JsonError("name is no string");
   return {
     id,
@@ -116,12 +116,14 @@ function memberOf(object: JsonObject): Member {
 }
 
 export function objectOf(value: JsonValue, what: string): JsonObject {
-  if (!(value instanceof Map)) throw new JsonError(`${what} is no object`);
+  if (typeof value !== "object" || value === null || Array.isArray(value)) {
+    throw new JsonError(`${what} is no object`);
+  }
   return value;
 }
 
 function stringsOf(object: JsonObject, name: string): readonly string[] {
-  const list = object.get(name) ?? [];
+  const list = object[name] ?? [];
   if (!Array.isArray(list)) throw new JsonError(`${name} is no list`);
   return list.map((item) => {
     if (typeof item !== "string") throw new JsonError(`${name} holds something other than strings`);
@@ -130,7 +132,7 @@ function stringsOf(object: JsonObject, name: string): readonly string[] {
 }
 
 function booleanOf(object: JsonObject, name: string): boolean {
-  const value = object.get(name) ?? false;
+  const value = object[name] ?? false;
   if (typeof value !== "boolean") throw new JsonError(`${name} is no boolean`);
   return value;
 }

@@ -274,8 +274,8 @@ export class Members implements MembershipCommands {
       const text = bytesToUtf8(downgrade);
       this.#downgradeTarget = decodeStored("downgrade", () => {
         const object = objectOf(parseJson(text), "downgrade");
-        const target = object.get("target-version");
-        return object.get("enabled") === true && typeof target === "string" ? target : null;
+        const target = object["target-version"];
+        return object["enabled"] === true && typeof target === "string" ? target : null;
       });
     }
   }
