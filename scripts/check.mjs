@@ -54,7 +54,17 @@ const layers = {
   // Only the packages that compose a member may import this one.
   extensions: {
     pure: false,
-    imports: ["base", "proto", "http2", "client", "library", "member", "server", "telemetry"],
+    imports: [
+      "base",
+      "proto",
+      "http2",
+      "client",
+      "library",
+      "member",
+      "recipes",
+      "server",
+      "telemetry",
+    ],
   },
   "test-server": {
     pure: false,

@@ -2,6 +2,7 @@
 
 import type { Extension } from "@kvorum/server/extension";
 import { example } from "./example/extension.ts";
+import { plainApi } from "./plain-api/extension.ts";
 import { pprof } from "./pprof/extension.ts";
 import { tracing } from "./tracing/extension.ts";
 
@@ -9,5 +10,6 @@ import { tracing } from "./tracing/extension.ts";
 export const extensions: readonly Extension[] = [
   tracing,
   pprof,
+  plainApi,
   example,
 ];

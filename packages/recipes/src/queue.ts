@@ -4,7 +4,7 @@
  * watching the next older key until it is deleted, so that each release wakes one waiter only.
  */
 
-import { bytesToLatin1, equalBytes, utf8ToBytes } from "@kvorum/base";
+import { bytesToLatin1, concatBytes, equalBytes, utf8ToBytes } from "@kvorum/base";
 import { type Init, RequestError } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import * as mvccpb from "@kvorum/proto/mvccpb";
@@ -103,17 +103,18 @@ export function isCreatedAt(key: Uint8Array, revision: number): Init<pb.Compare>
   };
 }
 
+/** The key that represents a candidate in the queue. */
+export function waiterKey({ name, leaseId }: Candidate): Uint8Array {
+  return concatBytes([queueRange(name).key, utf8ToBytes(BigInt.asUintN(64, leaseId).toString(16))]);
+}
+
 /** Takes a place at the end, or finds the one that the lease has already. */
 export async function enqueue(
   calls: RecipeCalls,
   { name, leaseId }: Candidate,
   value: Uint8Array,
 ): Promise<Waiter> {
-  const prefix = queueRange(name).key;
-  const suffix = utf8ToBytes(BigInt.asUintN(64, leaseId).toString(16));
-  const key = new Uint8Array(prefix.length + suffix.length);
-  key.set(prefix);
-  key.set(suffix, prefix.length);
+  const key = waiterKey({ name, leaseId });
   const owner = {
     requestRange: {
       ...queueRange(name),

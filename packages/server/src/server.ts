@@ -262,7 +262,7 @@ async function serve(
       tokens,
       runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
     });
-    const routes = extensions.attach(member, services.routes);
+    const routes = extensions.attach(member, services.routes, passwords);
     const http2 = createHttp2(config, logger, ports, routes, member, {
       grpc,
       // Over HTTP/2 by ALPN; a port for gRPC alone serves nothing else.

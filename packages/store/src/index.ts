@@ -121,6 +121,7 @@ export {
   type MembershipState,
   type SnapshotTree,
 } from "./membership/snapshot-tree.ts";
+export type { KeyBrowser } from "./mvcc/key-browser.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
 export type { MvccCounters } from "./mvcc/mvcc-store.ts";
 export type { ReadSizes } from "./read-limits.ts";

@@ -33,6 +33,7 @@ import type { MembershipState } from "./membership/snapshot-tree.ts";
 import { Compactor } from "./mvcc/compactor.ts";
 import { hashDatabase } from "./mvcc/database-hash.ts";
 import { writeIndexCheckpoint } from "./mvcc/index-checkpoint.ts";
+import { KeyBrowser } from "./mvcc/key-browser.ts";
 import { hashKv, type StoredHash } from "./mvcc/kv-hash.ts";
 import { COMPACTION_SLICE_REVISIONS } from "./mvcc/limits.ts";
 import { MvccCounters, MvccStore } from "./mvcc/mvcc-store.ts";
@@ -206,6 +207,11 @@ export class Store {
   /** The changes of the past, for whoever catches up. */
   get history(): HistoryReader {
     return this.#mvcc;
+  }
+
+  /** Valid until the store is reloaded from a snapshot, so do not keep it across a yield. */
+  get keys(): KeyBrowser {
+    return new KeyBrowser(this.#mvcc);
   }
 
   /** Keys that exist now. */

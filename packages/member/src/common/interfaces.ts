@@ -71,6 +71,8 @@ export interface Leading {
    * say needs a read index first.
    */
   readonly isTicking: boolean;
+  /** Time since the last contact with a leader, sampled at each tick. Infinite before the first. */
+  readonly leaderSilenceMs: number;
 }
 
 export interface Membership {

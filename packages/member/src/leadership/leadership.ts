@@ -57,6 +57,8 @@ export class Leadership implements Leading {
   #isOnlyVoter = false;
   /** When this member last became leader; -Infinity if never. */
   #leadingSinceMs = Number.NEGATIVE_INFINITY;
+  #leaderContactMs = Number.NEGATIVE_INFINITY;
+  #previousTickMs = Number.NEGATIVE_INFINITY;
   #afterTick: (nowMs: number) => void = () => {};
   /** Until when the first election may be hastened; null when that is settled. */
   #advanceUntilMs: number | null = null;
@@ -71,7 +73,13 @@ export class Leadership implements Leading {
       clock,
       timers,
       intervalMs: settings.heartbeatIntervalMs,
-      ticked: (times) => this.#onTick(times),
+      ticked: (times) => {
+        // The contact happened at some time since the previous tick, so assume the earliest.
+        const isInContact = this.hasLeader && options.node.leadSilenceTicks === 0;
+        if (isInContact) this.#leaderContactMs = this.#previousTickMs;
+        this.#previousTickMs = clock.monotonicMs();
+        this.#onTick(times);
+      },
     });
     this.configurationChanged();
   }
@@ -96,6 +104,10 @@ export class Leadership implements Leading {
   /** The last tick is not long ago: the process was not paused. */
   get isTicking(): boolean {
     return this.#ticker.isOnTime;
+  }
+
+  get leaderSilenceMs(): number {
+    return this.#isOnlyVoter ? 0 : this.#options.clock.monotonicMs() - this.#leaderContactMs;
   }
 
   /** @param afterTick - called after each tick and its effects. */

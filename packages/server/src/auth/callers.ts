@@ -19,6 +19,9 @@ const NOBODY: Caller = { username: "", authRevision: 0 };
 /** The member itself, which has every permission, or a user who has already been authenticated. */
 export type Identity = "system" | { readonly user: string };
 
+/** The parts of a call that identify its caller. */
+type Credentials = Pick<CallContext, "metadata" | "peer">;
+
 export interface CallersOptions {
   readonly auth: Auth;
   readonly appliedIndex: () => number;
@@ -52,7 +55,7 @@ export class Callers {
   }
 
   /** The token of the call is one that this member may not have heard of yet. */
-  isEarly(call: CallContext): boolean {
+  isEarly(call: Credentials): boolean {
     if (!this.#auth.isEnabled || this.#tokens !== null) return false;
     const token = tokenOf(call);
     if (token === undefined || this.#auth.tokens.isKnown(token)) return false;
@@ -65,7 +68,7 @@ export class Callers {
    * Whom the call comes from, with the auth revision that counts for it; the name is empty for
    * nobody. Null while auth is off. @throws RequestError InvalidAuthToken.
    */
-  of(call: CallContext): Caller | null {
+  of(call: Credentials): Caller | null {
     const auth = this.#auth;
     if (!auth.isEnabled) return null;
     const assigned = this.#assigned.get(call.peer);
@@ -86,13 +89,13 @@ export class Callers {
    * applied: a certificate's user counts then too. Who has a token gets a new one, and comes back.
    * @param caller - what `of` gave for the call.
    */
-  ofEntry(call: CallContext, caller: Caller | null): Caller | null {
+  ofEntry(call: Credentials, caller: Caller | null): Caller | null {
     if (caller !== null || !this.#options.trustsCertificates) return caller;
     return tokenOf(call) === undefined ? this.#certified(call) : null;
   }
 
   /** The user that the certificate of the connection names, where it may. */
-  #certified(call: CallContext): Caller | null {
+  #certified(call: Credentials): Caller | null {
     if (!this.#options.trustsCertificates) return null;
     const { tlsCommonName } = call.peer;
     // The gateway has a certificate of its own, which is no user's.
@@ -133,7 +136,7 @@ export class Callers {
   }
 
   /** For what any user may do. @throws RequestError InvalidAuthToken, UserEmpty. */
-  known(call: CallContext): Caller | null {
+  known(call: Credentials): Caller | null {
     const caller = this.of(call);
     if (caller !== null) this.#auth.checkKnown(caller);
     return caller;
@@ -143,14 +146,14 @@ export class Callers {
    * For what only role root may do.
    * @throws RequestError InvalidAuthToken, UserEmpty, UserNotFound, PermissionDenied.
    */
-  admin(call: CallContext): Caller | null {
+  admin(call: Credentials): Caller | null {
     const caller = this.of(call);
     if (caller !== null) this.#auth.checkAdmin(caller);
     return caller;
   }
 }
 
-export function tokenOf(call: CallContext): string | undefined {
+export function tokenOf(call: Credentials): string | undefined {
   const text = call.metadata("token") ?? call.metadata("authorization");
   return text === undefined ? undefined : withoutBearer(text);
 }

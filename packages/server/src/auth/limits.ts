@@ -23,3 +23,6 @@ export const MAX_VERIFIED_TOKENS = 10_000;
 
 /** Names of callers kept between calls; beyond, all are forgotten and made again. */
 export const MAX_NAMED_CALLERS = 10_000;
+
+/** The size of the cache of verified passwords. The cache is cleared when it is full. */
+export const MAX_REMEMBERED_PASSWORDS = 10_000;

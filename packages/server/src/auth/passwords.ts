@@ -6,12 +6,18 @@
  * The hashes are bcrypt's text as Go writes it ($2a$), so that members of etcd can verify them.
  */
 
+import { createHmac, randomBytes } from "node:crypto";
 import { createRequire } from "node:module";
 import { utf8ToBytes } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { PasswordHasher } from "@kvorum/store";
 import type * as bcryptLibrary from "@node-rs/bcrypt";
-import { MAX_CONCURRENT_PASSWORDS, MAX_PASSWORD_BYTES, MAX_WAITING_PASSWORDS } from "./limits.ts";
+import {
+  MAX_CONCURRENT_PASSWORDS,
+  MAX_PASSWORD_BYTES,
+  MAX_REMEMBERED_PASSWORDS,
+  MAX_WAITING_PASSWORDS,
+} from "./limits.ts";
 
 let loaded: typeof bcryptLibrary | null = null;
 
@@ -59,6 +65,9 @@ export class Passwords {
   readonly #algorithm: PasswordAlgorithm;
   readonly #waiting: (() => void)[] = [];
   #running = 0;
+  /** Keyed hashes of the pairs of bcrypt hash and password that are known to match. */
+  readonly #remembered = new Set<string>();
+  #secret: Buffer | null = null;
   /** What unknown users are verified against; made when first needed. */
   #decoy: Promise<string> | null = null;
 
@@ -88,6 +97,34 @@ export class Passwords {
       await this.#algorithm.verify(password, await this.#decoy);
       return false;
     });
+  }
+
+  /**
+   * Like `verify`, for APIs that receive the password with every request. `isRemembered` then accepts a
+   * correct password until its hash changes. No password matches a `hash` that is empty or malformed.
+   */
+  async verifyAndRemember(
+    password: string,
+    hash: string,
+    call: PasswordCall,
+  ): Promise<boolean | null> {
+    const isCorrect = await this.verify(password, hash || null, call).catch((error: unknown) => {
+      if (error instanceof RequestError) throw error;
+      return false;
+    });
+    if (isCorrect !== true) return isCorrect;
+    if (this.#remembered.size >= MAX_REMEMBERED_PASSWORDS) this.#remembered.clear();
+    this.#remembered.add(this.#fingerprint(password, hash));
+    return true;
+  }
+
+  isRemembered(password: string, hash: string): boolean {
+    return this.#remembered.has(this.#fingerprint(password, hash));
+  }
+
+  #fingerprint(password: string, hash: string): string {
+    this.#secret ??= randomBytes(32);
+    return createHmac("sha256", this.#secret).update(`${hash}\0${password}`).digest("base64");
   }
 
   #enqueue<Result>(call: PasswordCall, work: () => Promise<Result>): Promise<Result | null> {

@@ -11,23 +11,28 @@ import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
 import type { Counter, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
+import type { Passwords } from "../auth/passwords.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { GatewayCall } from "../gateway/gateway-call.ts";
 import { plainError } from "../http/plain-answer.ts";
 import type { RouteHandler, RouteTable } from "../http/route-table.ts";
 import type { GrpcMember, MemberWorld } from "../member/grpc-member.ts";
-import { LocalCall, LocalCallError, type LocalStream } from "../services/local-call.ts";
+import {
+  LocalCall,
+  LocalCallError,
+  type LocalCallOrigin,
+  type LocalStream,
+} from "../services/local-call.ts";
 import type {
   Extension,
   ExtensionHost,
   ExtensionHttpHandler,
   ExtensionSettings,
-  LocalCaller,
-  ReplicaView,
 } from "./extension.ts";
 import { interceptRoutes, observeProposal } from "./intercepted-calls.ts";
 import { interceptHandler } from "./intercepted-exchange.ts";
 import { InterceptorChain } from "./interceptor-chain.ts";
+import { type LocalCaller, ReplicaView } from "./replica-view.ts";
 import { settingsOf } from "./settings.ts";
 import { Supervisor } from "./supervisor.ts";
 
@@ -88,7 +93,7 @@ export class ExtensionRuntime {
   }
 
   /** Connects the extensions to the open member. Returns the routes that clients must use. */
-  attach(member: GrpcMember, serviceRoutes: GrpcRoutes): GrpcRoutes {
+  attach(member: GrpcMember, serviceRoutes: GrpcRoutes, passwords: Passwords): GrpcRoutes {
     const intercept = (call: CallContext) =>
       this.#chain.run({
         api: this.#apis.get(call.peer) ?? (call instanceof GatewayCall ? "gateway" : "grpc"),
@@ -98,7 +103,8 @@ export class ExtensionRuntime {
         user: () => userOf(member, call),
       });
     const routes = this.#chain.isEmpty ? serviceRoutes : interceptRoutes(serviceRoutes, intercept);
-    this.#attached = { member, routes, replica: replicaView(member) };
+    const replica = new ReplicaView(member, passwords, (caller) => originOf(member, caller));
+    this.#attached = { member, routes, replica };
     return routes;
   }
 
@@ -168,21 +174,28 @@ export class ExtensionRuntime {
     api: string,
     { member, routes }: { readonly member: GrpcMember; readonly routes: GrpcRoutes },
     path: string,
-    { address = "local", identity, metadata = [] }: LocalCaller,
+    caller: LocalCaller,
   ): LocalStream {
     const route = routes.find(path);
     if (route === undefined) {
       const { status, message } = routes.unknownPathFailure(path);
       throw new LocalCallError(status, message);
     }
-    const peer: Peer = { address, tlsCommonName: null };
-    this.#apis.set(peer, api);
-    if (identity !== undefined) member.callers.assign(peer, identity);
-    return new LocalCall(route, {
-      peer,
-      metadata: (name) => metadata.find(([key]) => key === name)?.[1],
-    });
+    const origin = originOf(member, caller);
+    this.#apis.set(origin.peer, api);
+    return new LocalCall(route, origin);
   }
+}
+
+function originOf(member: GrpcMember, caller: LocalCaller): LocalCallOrigin {
+  const { address = "local", identity, maxResponseBytes, metadata = [] } = caller;
+  const peer: Peer = { address, tlsCommonName: null };
+  if (identity !== undefined) member.callers.assign(peer, identity);
+  return {
+    peer,
+    maxResponseBytes,
+    metadata: (name) => metadata.find(([key]) => key === name)?.[1],
+  };
 }
 
 function userOf(member: GrpcMember, call: CallContext): string | null {
@@ -192,18 +205,6 @@ function userOf(member: GrpcMember, call: CallContext): string | null {
     if (error instanceof RequestError) return null;
     throw error;
   }
-}
-
-function replicaView(member: GrpcMember): ReplicaView {
-  return {
-    id: member.id,
-    clusterId: member.clusterId,
-    get isAuthEnabled() {
-      return member.store.auth.isEnabled;
-    },
-    status: () => member.status(),
-    members: () => member.members(),
-  };
 }
 
 function guardHandler(

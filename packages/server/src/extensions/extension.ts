@@ -6,16 +6,14 @@
 
 import type { LookupFunction } from "node:net";
 import type { Clock, Timers } from "@kvorum/base";
-import type { MemberStatus } from "@kvorum/member";
-import type { etcdserverpb } from "@kvorum/proto";
 import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
-import type { Identity } from "../auth/callers.ts";
 import type { FlagTable, FlagValues } from "../config/flags.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { RouteOptions } from "../http/route-table.ts";
 import type { LocalStream } from "../services/local-call.ts";
 import type { Interceptor } from "./interceptor.ts";
+import type { LocalCaller, ReplicaView } from "./replica-view.ts";
 
 /** Describes an extension. This part is always loaded, so it must be small. */
 export interface Extension<Flags extends FlagTable = FlagTable> {
@@ -92,20 +90,3 @@ export type ExtensionHttpHandler = (
   path: string,
   query: string,
 ) => void | Promise<void>;
-
-export interface LocalCaller {
-  /** Without an identity, the call is authenticated by the `token` in its metadata. */
-  readonly identity?: Identity | undefined;
-  /** The address of the client that the extension is acting for, if any. */
-  readonly address?: string | undefined;
-  readonly metadata?: readonly (readonly [name: string, value: string])[] | undefined;
-}
-
-/** The state of the local member, read without consensus. */
-export interface ReplicaView {
-  readonly id: bigint;
-  readonly clusterId: bigint;
-  readonly isAuthEnabled: boolean;
-  status(): MemberStatus;
-  members(): readonly etcdserverpb.Member[];
-}

@@ -3,7 +3,13 @@
 export type { Identity } from "../auth/callers.ts";
 export { type FlagSpec, type FlagTable, flag } from "../config/flags.ts";
 export type { ServerConfig } from "../config/server-config.ts";
+export { gatewayMethods } from "../gateway/gateway-routes.ts";
+export { jsonToProto } from "../gateway/json-to-proto.ts";
+export { protoToJson } from "../gateway/proto-to-json.ts";
+export { BodyReading } from "../http/body-reading.ts";
 export type { HttpExchange } from "../http/exchange.ts";
+export { IncompleteRequests } from "../http/incomplete-requests.ts";
+export { OutputStall } from "../http/output-stall.ts";
 export { isGet, plainError } from "../http/plain-answer.ts";
 export type { RouteHandler } from "../http/route-table.ts";
 export type { LocalCallError, LocalStream } from "../services/local-call.ts";
@@ -12,8 +18,6 @@ export type {
   ExtensionHost,
   ExtensionModule,
   ExtensionSettings,
-  LocalCaller,
-  ReplicaView,
 } from "./extension.ts";
 export type {
   InterceptedRequest,
@@ -22,4 +26,5 @@ export type {
   RequestOutcome,
   SettledProposal,
 } from "./interceptor.ts";
+export type { LocalCaller, ReplicaView, UserAccess } from "./replica-view.ts";
 export { flagsOf } from "./settings.ts";

@@ -123,8 +123,9 @@ class WebSocketExchange implements HttpExchange {
     this.end();
   }
 
-  write(text: string): boolean {
+  write(data: string | Uint8Array): boolean {
     if (this.#isOver) return true;
+    const text = typeof data === "string" ? data : Buffer.from(data).toString("utf8");
     const lines = text.split("\n");
     lines.forEach((line, i) => {
       const isWhole = i < lines.length - 1;

@@ -39,7 +39,7 @@ export interface HttpExchange {
   /** Whether the status has been sent, so that the response can no longer become an error. */
   readonly hasBegun: boolean;
   /** False: over the output limit; `onDrain` says when there is room again. */
-  write(text: string): boolean;
+  write(data: string | Uint8Array): boolean;
   onDrain(callback: () => void): void;
   readonly bufferedBytes: number;
   /** Output that has left; grows as the client takes it, also within one long write. */

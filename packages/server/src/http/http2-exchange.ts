@@ -83,9 +83,9 @@ export class Http2Exchange implements HttpExchange {
     this.#call.writeHead(status, this.#headers);
   }
 
-  write(text: string): boolean {
+  write(data: string | Uint8Array): boolean {
     if (!this.#call.isOpen) return true;
-    const bytes = Buffer.from(text, "utf8");
+    const bytes = typeof data === "string" ? Buffer.from(data, "utf8") : data;
     this.#writtenBytes += bytes.length;
     return this.#call.write(bytes);
   }

@@ -14,3 +14,9 @@ export const MAX_QUEUED_OUTPUT_BYTES = 512 * 1024;
 export const LINGER_MS = 1000;
 /** What a connection may have sent in all when its head is refused; above: cut at once. */
 export const MAX_REFUSED_BYTES = 4 * 1024 * 1024;
+/** The default limit on a request body that is read whole. */
+export const MAX_BODY_BYTES = 10 << 20;
+/** The total size of all incomplete bodies. Above it, the client that has sent the most gets 503. */
+export const MAX_BODIES_BYTES = 256 << 20;
+/** The connection is closed if a request body makes no progress for this long. */
+export const BODY_STALL_MS = 30_000;

@@ -119,10 +119,10 @@ export class NodeExchange implements HttpExchange {
     this.#response.flushHeaders();
   }
 
-  write(text: string): boolean {
+  write(data: string | Uint8Array): boolean {
     if (this.#isOver) return true;
     // Node would go through a text twice: for its length, and to write it.
-    this.#response.write(Buffer.from(text, "utf8"));
+    this.#response.write(typeof data === "string" ? Buffer.from(data, "utf8") : data);
     return this.#response.writableLength <= this.#maxQueuedBytes;
   }
 

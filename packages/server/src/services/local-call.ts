@@ -12,9 +12,12 @@ import { MAX_LOCAL_QUEUED_BYTES, MAX_LOCAL_QUEUED_MESSAGES } from "./limits.ts";
 export class LocalCallError extends Error {
   override readonly name = "LocalCallError";
   readonly status: number;
+  /** The handler succeeded, but its response exceeded the caller's `maxResponseBytes`. */
+  readonly isResponseTooLarge: boolean;
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, { isResponseTooLarge = false } = {}) {
     super(message);
+    this.isResponseTooLarge = isResponseTooLarge;
     this.status = status;
   }
 }
@@ -28,10 +31,13 @@ export interface LocalStream {
   cancel(reason: CancelReason): void;
   /** Yields the responses until the call finishes. @throws LocalCallError */
   responses(): AsyncGenerator<Uint8Array, void, void>;
+  /** Runs a unary call and returns its response. @throws LocalCallError */
+  unary(request: Uint8Array): Promise<Uint8Array>;
 }
 
 export interface LocalCallOrigin {
   readonly peer: Peer;
+  readonly maxResponseBytes?: number | undefined;
   metadata(name: string): string | undefined;
 }
 
@@ -109,7 +115,6 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
     }
   }
 
-  /** Runs a unary call and returns its response. @throws LocalCallError */
   async unary(request: Uint8Array): Promise<Uint8Array> {
     this.write(request);
     for await (const message of this.responses()) return message;
@@ -166,11 +171,13 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
   }
 
   respondJoined(head: Uint8Array, body: Uint8Array): void {
+    if (this.#rejectIfTooLarge(head.length + body.length)) return;
     this.sendJoined(head, body);
     this.end();
   }
 
   respondInParts(messageBytes: number): void {
+    if (this.#rejectIfTooLarge(messageBytes)) return;
     this.#partial = { message: new Uint8Array(messageBytes), filledBytes: 0 };
   }
 
@@ -201,6 +208,19 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
     if (!this.isOpen) return;
     this.#error = new LocalCallError(status, message);
     this.#close();
+  }
+
+  #rejectIfTooLarge(messageBytes: number): boolean {
+    const { maxResponseBytes = Number.POSITIVE_INFINITY } = this.#origin;
+    if (messageBytes <= maxResponseBytes || !this.isOpen) return false;
+    const message = `the response has ${messageBytes} bytes, but the limit is ${maxResponseBytes}`;
+    this.#error = new LocalCallError(GrpcStatus.ResourceExhausted, message, {
+      isResponseTooLarge: true,
+    });
+    this.#close();
+    // Deferred, because handlers do not expect a cancellation while they are responding.
+    queueMicrotask(() => this.#onCancel("canceled"));
+    return true;
   }
 
   #enqueue(message: Uint8Array): boolean {

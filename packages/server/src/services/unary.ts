@@ -46,7 +46,7 @@ export function gateError(
  */
 export function afterPatientReadIndex(
   member: Pick<ServedMember, "afterReadIndex">,
-  call: CallContext,
+  call: Pick<CallContext, "isOpen">,
   callback: (error: RequestError | null) => void,
   leadersLeft: number = MAX_LEADERS_ASKED,
 ): void {

@@ -4,15 +4,13 @@
  * time, so correct ones are cached, by a keyed hash, until the user's password changes.
  */
 
-import { createHmac, randomBytes } from "node:crypto";
 import { bytesToLatin1, bytesToUtf8, utf8ToBytes } from "@kvorum/base";
-import { type authpb, RequestError } from "@kvorum/proto";
+import type { authpb, RequestError } from "@kvorum/proto";
 import type { ByteText } from "@kvorum/store";
 import type { Passwords } from "../auth/passwords.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { type Accounts, GUEST, ROOT, type Role, type User } from "./accounts.ts";
 import { answerKeyError } from "./key-errors.ts";
-import { MAX_VERIFIED_PASSWORDS } from "./limits.ts";
 
 const NEEDS_V2_USER =
   "v3 authentication is enabled, so the v2 API requires the credentials of a v2 user; " +
@@ -47,9 +45,6 @@ export interface AccessOptions {
 /** Each check calls back at most once. It does not call back if the client disconnects first. */
 export class Access {
   readonly #options: AccessOptions;
-  /** Created on first use, because most members never verify a v2 password. */
-  #secret: Buffer | null = null;
-  readonly #verified = new Set<string>();
 
   constructor(options: AccessOptions) {
     this.#options = options;
@@ -168,12 +163,8 @@ export class Access {
     hash: string,
     done: (isRight: boolean) => void,
   ): void {
-    const stored = hash === "" ? null : hash;
-    this.#secret ??= randomBytes(32);
-    const mark = createHmac("sha256", this.#secret)
-      .update(`${stored}\0${password}`)
-      .digest("base64");
-    if (stored !== null && this.#verified.has(mark)) {
+    const { passwords } = this.#options;
+    if (passwords.isRemembered(password, hash)) {
       done(true);
       return;
     }
@@ -181,20 +172,11 @@ export class Access {
     exchange.onGone(() => {
       call.isOpen = false;
     });
-    this.#options.passwords.verify(password, stored, call).then(
+    passwords.verifyAndRemember(password, hash, call).then(
       (isRight) => {
-        if (isRight === null) return;
-        if (isRight) {
-          if (this.#verified.size >= MAX_VERIFIED_PASSWORDS) this.#verified.clear();
-          this.#verified.add(mark);
-        }
-        done(isRight);
+        if (isRight !== null) done(isRight);
       },
-      (error: unknown) => {
-        if (error instanceof RequestError) answerKeyError(exchange, error);
-        // The stored string is not a valid hash, so no password matches it.
-        else done(false);
-      },
+      (error: RequestError) => answerKeyError(exchange, error),
     );
   }
 }

@@ -2,12 +2,12 @@
 
 import { RequestError } from "@kvorum/proto";
 import { memberIdText } from "@kvorum/store";
+import type { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { notFound } from "../http/plain-answer.ts";
 import type { Access } from "./access.ts";
 import { type AccountChanges, AccountError } from "./account-changes.ts";
 import { type Accounts, type Permissions, type Role, roleJson, type User } from "./accounts.ts";
-import type { BodyReading } from "./body.ts";
 import {
   type JsonRecord,
   JsonTypeError,

@@ -14,10 +14,10 @@ import {
   memberIdText,
   USER_ROOT,
 } from "@kvorum/store";
+import type { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { Access } from "./access.ts";
-import type { BodyReading } from "./body.ts";
 import { Form, FormError } from "./form.ts";
 import { answerKeyError, KeyRequestError } from "./key-errors.ts";
 import { type KeyRequest, readKeyRequest } from "./key-request.ts";

@@ -1,15 +1,9 @@
 /** Limits of the v2 API. Sizes are in bytes and times in milliseconds. */
 
-/** The maximum size of an encoded request body. --max-request-bytes limits the decoded write. */
-export const MAX_BODY_BYTES = 10 << 20;
 /** The maximum number of form parameters, including empty ones. */
 export const MAX_FORM_PAIRS = 10_000;
 /** Longer forms are parsed incrementally. */
 export const SHORT_FORM_CHARS = 64 * 1024;
-/** The total size of all incomplete bodies. Above it, the client that has sent the most gets 503. */
-export const MAX_BODIES_BYTES = 256 << 20;
-/** The connection is closed if a request body makes no progress for this long. */
-export const BODY_STALL_MS = 30_000;
 /** The connection is closed if the client reads nothing of a long listing for this long. */
 export const OUTPUT_STALL_MS = 60_000;
 /** The maximum number of events queued for a slow watcher. At the limit its stream is closed. */
@@ -18,8 +12,6 @@ export const MAX_WAITING_EVENTS = 100;
 export const MAX_KEY_PARTS = 1000;
 /** The TTL of a discovery token. It is long because the members may be started manually. */
 export const TOKEN_TTL_SECONDS = 7 * 24 * 3600;
-/** The size of the cache of verified passwords. The cache is cleared when it is full. */
-export const MAX_VERIFIED_PASSWORDS = 10_000;
 /**
  * The share of the heap limit that the v2 store may use. It is small because a snapshot or a recursive
  * listing temporarily holds further copies of the data.

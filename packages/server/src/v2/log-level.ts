@@ -1,9 +1,9 @@
 /** `/config/local/log`: changes the log level of this member until it restarts. */
 
 import type { LogLevel } from "@kvorum/telemetry";
+import type { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { Access } from "./access.ts";
-import type { BodyReading } from "./body.ts";
 import { recordOf, textField } from "./json-fields.ts";
 import { answerMessage } from "./plain.ts";
 

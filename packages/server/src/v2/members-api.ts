@@ -15,10 +15,10 @@ import {
   parseMemberUrls,
   UrlError,
 } from "@kvorum/store";
+import type { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { plainError } from "../http/plain-answer.ts";
 import type { Access } from "./access.ts";
-import type { BodyReading } from "./body.ts";
 import { JsonTypeError, recordOf, textsField } from "./json-fields.ts";
 import { allowsMethod, answerJson, answerMessage } from "./plain.ts";
 import type { V2Member } from "./v2-member.ts";

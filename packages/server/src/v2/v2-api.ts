@@ -7,6 +7,7 @@ import { bytesToLatin1, type Scheduler, type Timers, utf8ToBytes } from "@kvorum
 import type { AppendStatistics } from "@kvorum/member";
 import type { LogLevel } from "@kvorum/telemetry";
 import type { Passwords } from "../auth/passwords.ts";
+import { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { notFound } from "../http/plain-answer.ts";
 import { cleanPath, pathBytesOf } from "../http/request-path.ts";
@@ -14,7 +15,6 @@ import { Access } from "./access.ts";
 import { AccountChanges } from "./account-changes.ts";
 import { Accounts } from "./accounts.ts";
 import { AuthApi } from "./auth-api.ts";
-import { BodyReading } from "./body.ts";
 import { answerNewToken } from "./discovery-tokens.ts";
 import { answerKeyError, KeyRequestError } from "./key-errors.ts";
 import { KeysApi } from "./keys-api.ts";

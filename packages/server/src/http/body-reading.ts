@@ -1,10 +1,10 @@
-/** Reads the body of a request whole, within bounds for one and for all together. */
+/** Reads whole request bodies, with a size limit for each and for all of them together. */
 
 import type { Timers } from "@kvorum/base";
-import type { HttpExchange } from "../http/exchange.ts";
-import { IncompleteRequests } from "../http/incomplete-requests.ts";
-import { plainError } from "../http/plain-answer.ts";
+import type { HttpExchange } from "./exchange.ts";
+import { IncompleteRequests } from "./incomplete-requests.ts";
 import { BODY_STALL_MS, MAX_BODIES_BYTES, MAX_BODY_BYTES } from "./limits.ts";
+import { plainError } from "./plain-answer.ts";
 
 export class BodyReading {
   readonly #timers: Timers;
@@ -15,16 +15,20 @@ export class BodyReading {
   }
 
   /**
-   * Calls back once with the body, or with null where it is too large; never where the client goes
-   * away or stalls, nor where there is no room for it, which is answered here.
+   * Calls back once with the body, or with null if it exceeds `maxBytes`. Does not call back if the
+   * client disconnects or stalls, or if the shared limit is reached, which results in a 503.
    */
-  read(exchange: HttpExchange, done: (body: Buffer | null) => void): void {
+  read(
+    exchange: HttpExchange,
+    done: (body: Buffer | null) => void,
+    maxBytes = MAX_BODY_BYTES,
+  ): void {
     const chunks: Uint8Array[] = [];
     let sizeBytes = 0;
     let isOver = false;
     const watchStall = () => this.#timers.after(BODY_STALL_MS, () => exchange.destroy());
     let stall = watchStall();
-    /** Gives what has come, which is kept no longer; null: it was over before. */
+    /** Releases and returns the chunks. Returns null if the read has already finished. */
     const finish = (): Uint8Array[] | null => {
       if (isOver) return null;
       isOver = true;
@@ -46,7 +50,7 @@ export class BodyReading {
         stall = watchStall();
         chunks.push(chunk);
         sizeBytes += chunk.length;
-        if (sizeBytes > MAX_BODY_BYTES) {
+        if (sizeBytes > maxBytes) {
           finish();
           exchange.setHeader("Connection", "close");
           done(null);

@@ -1,0 +1,109 @@
+/** The gRPC calls that one HTTP request makes to the local member, as its caller. */
+
+import type { Method } from "@kvorum/client";
+import type { Init } from "@kvorum/proto";
+import type { ExtensionHost, Identity, LocalCaller, LocalStream } from "@kvorum/server/extension";
+import { isLocalCallError } from "../../local-client/local-channel.ts";
+import { AUTH_CHANGE_ATTEMPTS, MAX_CALL_RESPONSE_BYTES } from "../limits.ts";
+import { isProblem, Problem, problemOfCall } from "../problems.ts";
+
+export type Caller = Pick<LocalCaller, "address" | "identity" | "metadata">;
+
+export interface CallOptions {
+  /** Lets a serializable read succeed without a leader. Other calls then fail immediately. */
+  readonly isStale?: boolean;
+}
+
+export class Calls {
+  readonly host: ExtensionHost;
+  readonly caller: Caller;
+  /** The store's revision according to the last response; 0 before the first. */
+  revision = 0;
+  readonly #open = new Set<LocalStream>();
+  #canceled: Problem | null = null;
+
+  constructor(host: ExtensionHost, caller: Caller) {
+    this.host = host;
+    this.caller = caller;
+  }
+
+  /** Returns calls that `cancel` does not affect, for cleanup. */
+  detached(identity: Identity | undefined = this.caller.identity): Calls {
+    return new Calls(this.host, { ...this.caller, identity });
+  }
+
+  /** @throws Problem */
+  async call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Init<Request>,
+    options: CallOptions = {},
+  ): Promise<Response> {
+    const bytes = method.encode(request);
+    for (let attempt = 1; ; attempt++) {
+      const stream = this.open(method.path, options);
+      try {
+        const response = method.decode(await stream.unary(bytes));
+        this.revision = (response as HasHeader).header?.revision || this.revision;
+        return response;
+      } catch (error) {
+        const problem = this.#convert(error, method.kind);
+        if (attempt === AUTH_CHANGE_ATTEMPTS || !isProblem(problem, "AuthOldRevision"))
+          throw problem;
+      } finally {
+        this.#open.delete(stream);
+      }
+    }
+  }
+
+  /** Opens a call. Pass it to `responses`, which also closes it. @throws Problem if canceled. */
+  open(path: string, options: CallOptions & Pick<LocalCaller, "identity"> = {}): LocalStream {
+    this.throwIfCanceled();
+    const { address, identity, metadata = [] } = this.caller;
+    const stream = this.host.openCall(path, {
+      address,
+      identity: options.identity ?? identity,
+      metadata: options.isStale === true ? metadata : [...metadata, ["hasleader", "true"]],
+      maxResponseBytes: MAX_CALL_RESPONSE_BYTES,
+    });
+    this.#open.add(stream);
+    return stream;
+  }
+
+  /** Yields the responses of a streaming read. @throws Problem */
+  async *responses<Response>(
+    stream: LocalStream,
+    decode: (bytes: Uint8Array) => Response,
+  ): AsyncGenerator<Response, void, void> {
+    try {
+      for await (const message of stream.responses()) yield decode(message);
+      this.throwIfCanceled();
+    } catch (error) {
+      throw this.#convert(error, "read");
+    } finally {
+      this.#open.delete(stream);
+      stream.cancel("canceled");
+    }
+  }
+
+  /** Makes the calls in progress, and all later ones, fail with `reason`. */
+  cancel(reason: Problem): void {
+    this.#canceled ??= reason;
+    for (const stream of this.#open) stream.cancel("canceled");
+  }
+
+  throwIfCanceled(): void {
+    if (this.#canceled !== null) throw this.#canceled;
+  }
+
+  #convert(error: unknown, kind: "read" | "write"): unknown {
+    if (!isLocalCallError(error)) return error;
+    if (this.#canceled !== null) return this.#canceled;
+    if (!error.isResponseTooLarge) return problemOfCall(error.status, error.message, kind);
+    const outcome = kind === "read" ? "did not happen" : "may have happened";
+    return new Problem("ResponseTooLarge", error.message, { outcome });
+  }
+}
+
+interface HasHeader {
+  readonly header?: { readonly revision: number } | null;
+}

@@ -1,0 +1,169 @@
+/**
+ * Follows the changes of up to MAX_WATCH_PREFIXES intervals in revision order.
+ *
+ * Separate watchers could deliver the parts of one revision at different times. Several intervals are
+ * therefore followed by one system watcher that covers them all, and filtered here.
+ */
+
+import { watchMethod } from "@kvorum/client";
+import type * as pb from "@kvorum/proto/etcdserverpb";
+import type { LocalStream } from "@kvorum/server/extension";
+import { MAX_EVENT_BYTES, PERMISSION_CHECK_INTERVAL_MS, PROGRESS_RETRY_MS } from "../limits.ts";
+import { Problem } from "../problems.ts";
+import type { Calls } from "./calls.ts";
+import { type ChangeOptions, changeJson } from "./encoding.ts";
+import { contains, type Interval, toRequest } from "./ranges.ts";
+import { accessOf, openView } from "./read-view.ts";
+
+export interface FeedOptions extends ChangeOptions {
+  /** Sorted and disjoint. The caller must have opened a view of them. */
+  readonly intervals: readonly Interval[];
+  /** Report the changes after this revision. */
+  readonly after: number;
+}
+
+/** The changes of one revision. With no changes, it only reports progress up to `revision`. */
+export interface FeedItem {
+  readonly revision: number;
+  /** Each change as serialized JSON. */
+  readonly changes: readonly string[];
+  /** The next item continues this revision. */
+  readonly more: boolean;
+}
+
+export class ChangeFeed {
+  readonly #calls: Calls;
+  readonly #options: FeedOptions;
+  #stream: LocalStream | null = null;
+  /** Calls for permission checks. They act as the user, because a token may expire during a watch. */
+  #asUser: Calls;
+  /** The auth revision at the last permission check; -1 before the first. */
+  #checkedAuthRevision = -1;
+  #isFinishing = false;
+  #isClosed = false;
+  /** The revision that is being assembled. */
+  #pending = { revision: 0, changes: [] as string[], bytes: 0 };
+
+  constructor(calls: Calls, options: FeedOptions) {
+    this.#calls = calls;
+    this.#asUser = calls;
+    this.#options = options;
+  }
+
+  /** Requests a progress item. There is none while the watcher is still catching up. */
+  requestProgress(): void {
+    this.#stream?.write(watchMethod.encode({ progressRequest: {} }));
+  }
+
+  /** Makes `batches` return once it has reported everything up to the current revision. */
+  finish(): void {
+    if (this.#isClosed) return;
+    this.#isFinishing = true;
+    this.requestProgress();
+    this.#calls.host.timers.after(PROGRESS_RETRY_MS, () => this.finish());
+  }
+
+  /** Yields a batch for each response of the watcher, starting with an empty one. @throws Problem */
+  async *batches(): AsyncGenerator<readonly FeedItem[], void, void> {
+    try {
+      yield* this.#follow();
+    } finally {
+      this.#isClosed = true;
+    }
+  }
+
+  async *#follow(): AsyncGenerator<readonly FeedItem[], void, void> {
+    const calls = this.#calls;
+    const { after, intervals, previous = false } = this.#options;
+    const user = (await accessOf(calls))?.user;
+    if (user !== undefined) this.#asUser = calls.detached({ user });
+    await this.#checkPermission();
+    const identity = intervals.length > 1 ? "system" : undefined;
+    const stream = calls.open(watchMethod.path, { identity });
+    this.#stream = stream;
+    const covering = { start: intervals[0]!.start, end: intervals.at(-1)!.end };
+    // A watcher that starts in the future reports no progress, so start one revision early if possible.
+    const startRevision =
+      after >= Math.max(1, calls.host.replica.compactRevision) ? after : after + 1;
+    const createRequest = {
+      ...toRequest(covering),
+      startRevision,
+      prevKv: previous,
+      fragment: true,
+    };
+    stream.write(watchMethod.encode({ createRequest }));
+    const stopChecking = this.#checkPeriodically();
+    try {
+      for await (const response of calls.responses(stream, watchMethod.decode)) {
+        if (response.compactRevision !== 0) throw new Problem("Compacted");
+        if (response.canceled) throw new Problem("Unavailable", response.cancelReason);
+        await this.#checkPermission();
+        if (response.created) {
+          yield [];
+          if (this.#isFinishing) this.requestProgress();
+          continue;
+        }
+        yield await calls.host.runSliced(this.#itemsOf(response));
+        if (this.#isFinishing && response.events.length === 0) return;
+      }
+      throw new Problem("Stopped");
+    } finally {
+      stopChecking();
+    }
+  }
+
+  *#itemsOf({ events, fragment, header }: pb.WatchResponse): Generator<void, FeedItem[]> {
+    if (events.length === 0) return [{ revision: header!.revision, changes: [], more: false }];
+    const items: FeedItem[] = [];
+    const flush = (more: boolean): void => {
+      const { revision, changes } = this.#pending;
+      if (changes.length > 0) items.push({ revision, changes, more });
+      this.#pending = { revision, changes: [], bytes: 0 };
+    };
+    for (const event of events) {
+      const { key, modRevision } = event.kv!;
+      if (modRevision <= this.#options.after) continue;
+      if (!this.#options.intervals.some((interval) => contains(interval, key))) continue;
+      if (modRevision !== this.#pending.revision) flush(false);
+      else if (this.#pending.bytes >= MAX_EVENT_BYTES) flush(true);
+      const change = JSON.stringify(changeJson(event, this.#options));
+      this.#pending.revision = modRevision;
+      this.#pending.changes.push(change);
+      this.#pending.bytes += change.length;
+      yield;
+    }
+    if (!fragment) flush(false);
+    return items;
+  }
+
+  /** Unlike a gRPC watch, a feed fails when its permission is revoked. @throws Problem */
+  async #checkPermission(): Promise<void> {
+    const { authRevision, isAuthEnabled } = this.#calls.host.replica;
+    if (!isAuthEnabled || authRevision === this.#checkedAuthRevision) return;
+    await openView(this.#asUser, this.#options.intervals, { stale: true });
+    this.#checkedAuthRevision = authRevision;
+  }
+
+  #checkPeriodically(): () => void {
+    const { timers } = this.#calls.host;
+    const check = (): void => {
+      timer = timers.after(PERMISSION_CHECK_INTERVAL_MS, check);
+      this.#checkPermission().catch((error: unknown) =>
+        this.#calls.cancel(
+          error instanceof Problem ? error : new Problem("Unavailable", String(error)),
+        ),
+      );
+    };
+    let timer = timers.after(PERMISSION_CHECK_INTERVAL_MS, check);
+    return () => timer.cancel();
+  }
+}
+
+/** Returns why the changes after `after` cannot be delivered, or null. */
+export function resumeProblem(calls: Calls, after: number, current: number): Problem | null {
+  if (after > current) {
+    return new Problem("RevisionAhead", `revision ${after} is ahead of the cluster's, ${current}`);
+  }
+  if (after + 1 >= calls.host.replica.compactRevision) return null;
+  return new Problem("Compacted", `the changes after revision ${after} have been compacted`);
+}

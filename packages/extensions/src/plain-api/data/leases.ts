@@ -1,0 +1,37 @@
+/** Lease operations that several routes share. */
+
+import { lease } from "@kvorum/client";
+import * as pb from "@kvorum/proto/etcdserverpb";
+import { Problem } from "../problems.ts";
+import type { Calls } from "./calls.ts";
+
+export interface GrantedLease {
+  readonly id: bigint;
+  /** In seconds. The cluster raises a TTL that is below its minimum. */
+  readonly ttl: number;
+}
+
+export async function grantLease(calls: Calls, ttlMs: number): Promise<GrantedLease> {
+  const { ID, TTL } = await calls.call(lease.grant, { TTL: Math.ceil(ttlMs / 1000) });
+  return { id: ID, ttl: TTL };
+}
+
+/** Revokes a lease that is no longer needed, even if the client has left. On failure it simply expires. */
+export async function discardLease(calls: Calls, id: bigint): Promise<void> {
+  try {
+    await calls.detached().call(lease.revoke, { ID: id });
+  } catch (error) {
+    if (!(error instanceof Problem)) throw error;
+  }
+}
+
+/** Returns the new TTL in seconds. @throws Problem LeaseNotFound */
+export async function renewLease(calls: Calls, id: bigint): Promise<number> {
+  const stream = calls.open("/etcdserverpb.Lease/LeaseKeepAlive");
+  stream.write(pb.encodeLeaseKeepAliveRequest({ ID: id }));
+  for await (const { TTL } of calls.responses(stream, pb.decodeLeaseKeepAliveResponse)) {
+    if (TTL > 0) return TTL;
+    throw new Problem("LeaseNotFound");
+  }
+  throw new Problem("Stopped");
+}

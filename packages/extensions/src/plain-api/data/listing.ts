@@ -1,0 +1,69 @@
+/** Builds one page of keys. With a delimiter, the cost depends on the page and not on the keys below it. */
+
+import { MAX_PAGE_BYTES } from "../limits.ts";
+import type { Calls } from "./calls.ts";
+import { asBuffer, type EntryOptions, entryJson } from "./encoding.ts";
+import { type Interval, intersect, keyAfter, ofPrefix } from "./ranges.ts";
+import { checkReadable } from "./read-view.ts";
+
+export interface PageRequest extends EntryOptions {
+  /** Sorted and disjoint. The caller must have opened a view of them. */
+  readonly intervals: readonly Interval[];
+  readonly revision: number;
+  /** The first key that the page may contain. */
+  readonly start: Uint8Array;
+  readonly limit: number;
+  readonly maxBytes?: number;
+  /** Keys that contain `delimiter` at or after `offset` are collapsed into a prefix. */
+  readonly grouping?: { readonly delimiter: Uint8Array; readonly offset: number } | undefined;
+}
+
+export interface Page {
+  /** Each entry as serialized JSON. */
+  readonly entries: readonly string[];
+  readonly prefixes: readonly Uint8Array[];
+  /** The start of the next page, or null after the last page. */
+  readonly next: Uint8Array | null;
+}
+
+/** @throws Problem */
+export function readPage(calls: Calls, request: PageRequest): Promise<Page> {
+  return calls.host.runSliced(buildPage(calls, request));
+}
+
+function* buildPage(calls: Calls, request: PageRequest): Generator<void, Page> {
+  const { grouping, limit, maxBytes = MAX_PAGE_BYTES, revision } = request;
+  const entries: string[] = [];
+  const prefixes: Uint8Array[] = [];
+  let bytes = 0;
+  let start: Uint8Array | null = request.start;
+  for (const interval of request.intervals) {
+    while (start !== null) {
+      checkReadable(calls, revision);
+      const { keys } = calls.host.replica;
+      const rest = intersect(interval, { start, end: null });
+      const found = rest && keys.seek(rest, revision);
+      if (found === null) break;
+      const { key } = found;
+      start = key;
+      if (found.exists) {
+        const isFull = entries.length + prefixes.length >= limit || bytes >= maxBytes;
+        if (isFull) return { entries, prefixes, next: key };
+        const at = grouping ? asBuffer(key).indexOf(grouping.delimiter, grouping.offset) : -1;
+        if (at >= 0) {
+          const prefix = key.subarray(0, at + grouping!.delimiter.length);
+          prefixes.push(prefix);
+          bytes += prefix.length;
+          start = ofPrefix(prefix).end;
+        } else {
+          const entry = JSON.stringify(entryJson(keys.read(key, revision)!, request));
+          entries.push(entry);
+          bytes += entry.length;
+          start = keyAfter(key);
+        }
+      }
+      yield;
+    }
+  }
+  return { entries, prefixes, next: null };
+}

@@ -1,0 +1,86 @@
+/**
+ * Authorizes a read of the key index. Listings and histories read the index directly, so each first
+ * makes a real Range call: it checks the permission, passes the interceptors and fixes the revision.
+ */
+
+import { kv } from "@kvorum/client";
+import { isProblem, Problem } from "../problems.ts";
+import type { Calls } from "./calls.ts";
+import { type Interval, intersect, ofRequest, toRequest, union } from "./ranges.ts";
+
+export interface Consistency {
+  /** Read at this revision instead of the current one. */
+  readonly revision?: number | undefined;
+  /** Read the local copy without contacting the leader. */
+  readonly stale?: boolean | undefined;
+  /** Like `stale`, but fail if the leader has not been in contact for this many milliseconds. */
+  readonly maxStale?: number | undefined;
+}
+
+export interface ReadView {
+  readonly revision: number;
+  /** The number of keys in the intervals. */
+  readonly count: number;
+}
+
+/** Returns whether the read is serializable. @throws Problem TooStale */
+export function isStaleRead({ host }: Calls, { stale, maxStale }: Consistency): boolean {
+  if (maxStale === undefined) return stale === true;
+  if (host.replica.leaderSilenceMs <= maxStale) return true;
+  throw new Problem("TooStale", `no contact with a leader in the last ${maxStale / 1000} s`);
+}
+
+/** @throws Problem */
+export async function openView(
+  calls: Calls,
+  intervals: readonly Interval[],
+  consistency: Consistency = {},
+): Promise<ReadView> {
+  let isStale = isStaleRead(calls, consistency);
+  let revision = consistency.revision ?? 0;
+  let count = 0;
+  if (intervals.length === 0 && !isStale) await linearize(calls);
+  for (const interval of intervals) {
+    const request = { ...toRequest(interval), revision, countOnly: true, serializable: isStale };
+    count += (await calls.call(kv.range, request, { isStale })).count;
+    revision ||= calls.revision;
+    isStale = true;
+  }
+  return { revision: revision || calls.host.replica.revision, count };
+}
+
+/** Waits until the local member has applied everything that is committed. @throws Problem */
+export async function linearize({ host: { replica } }: Calls): Promise<void> {
+  if (replica.status().leaderId === 0n) throw new Problem("NoLeader");
+  const error = await replica.readIndex();
+  if (error !== null) throw new Problem(error.code, error.message);
+}
+
+/** Returns the parts of `interval` that the caller may read. @throws Problem */
+export async function permittedParts(calls: Calls, interval: Interval): Promise<Interval[]> {
+  const access = await accessOf(calls);
+  if (access === null || access.isRoot) return [interval];
+  const readable = union(access.permissions.filter(({ read }) => read).map(ofRequest));
+  return readable.flatMap((part) => intersect(part, interval) ?? []);
+}
+
+/** Returns the caller's roles and permissions, or null while auth is off. @throws Problem */
+export async function accessOf({ host: { replica }, caller }: Calls) {
+  const result = await replica.accessOf(caller);
+  if (result !== null && "code" in result) throw new Problem(result.code, result.message);
+  return result;
+}
+
+/** Rethrows `error`. If it is a compaction, adds the oldest readable revision. */
+export function withHorizon(calls: Calls, error: unknown): unknown {
+  const compactedAt = calls.host.replica.compactRevision;
+  return isProblem(error, "Compacted") ? error.with({ compactedAt }) : error;
+}
+
+/** @throws Problem Compacted if a compaction has overtaken a read that runs in slices. */
+export function checkReadable(calls: Calls, revision: number): void {
+  calls.throwIfCanceled();
+  if (revision < calls.host.replica.compactRevision) {
+    throw new Problem("Compacted", `revision ${revision} has been compacted`);
+  }
+}

@@ -1,0 +1,43 @@
+/** Lets the shared lock recipe run on the calls of an HTTP request. */
+
+import { kv, watchMethod } from "@kvorum/client";
+import type { RecipeCalls } from "@kvorum/recipes";
+import { LOCK_RETRY_DELAY_MS } from "../limits.ts";
+import { Problem } from "../problems.ts";
+import type { Calls } from "./calls.ts";
+
+/**
+ * @param calls - for writes, which must not be abandoned halfway.
+ * @param waiting - for reads and watches. Canceling it ends the wait and withdraws the waiter.
+ */
+export function recipeCalls(calls: Calls, waiting: Calls): RecipeCalls {
+  return {
+    txn: (request) => calls.call(kv.txn, request),
+    deleteRange: (request) => calls.call(kv.deleteRange, request),
+    async range(request) {
+      for (;;) {
+        try {
+          return await waiting.call(kv.range, request);
+        } catch (error) {
+          waiting.throwIfCanceled();
+          if (!(error instanceof Problem && error.isTransient)) throw error;
+        }
+        await new Promise<void>((resolve) => calls.host.timers.after(LOCK_RETRY_DELAY_MS, resolve));
+      }
+    },
+    async *watch(createRequest) {
+      // A waiter keeps its position through an election.
+      const stream = waiting.open(watchMethod.path, { isStale: true });
+      stream.write(watchMethod.encode({ createRequest }));
+      yield* waiting.responses(stream, watchMethod.decode);
+    },
+    async withdraw(request) {
+      try {
+        await calls.call(kv.txn, request);
+      } catch (error) {
+        // The waiter's key is then deleted when its lease expires.
+        if (!(error instanceof Problem)) throw error;
+      }
+    },
+  };
+}

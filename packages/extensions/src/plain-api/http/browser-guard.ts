@@ -1,0 +1,68 @@
+/**
+ * Keeps web pages on other origins from using a member through a visitor's browser: by CORS, by
+ * cross-site request forgery or by DNS rebinding. etcd's defaults allow all three; these routes do not.
+ */
+
+import { isIP } from "node:net";
+import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
+import { Problem } from "../problems.ts";
+
+/** Suffixes that no attacker can register in public DNS. */
+const PRIVATE_SUFFIX = /\.(localhost|local|internal|svc)$/;
+
+const ALLOWED_HEADERS = "Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID";
+const EXPOSED_HEADERS =
+  "ETag, Link, Retry-After, Kvorum-Revision, Kvorum-Create-Revision, Kvorum-Version, Kvorum-Lease";
+
+export class BrowserGuard {
+  readonly #host: Pick<ExtensionHost, "replica">;
+  readonly #origins: ReadonlySet<string>;
+  readonly #hostNames: ReadonlySet<string>;
+
+  constructor(host: Pick<ExtensionHost, "config" | "replica">) {
+    const { advertiseClientUrls, corsOrigins, hostWhitelist, listenClientUrls } = host.config;
+    this.#host = host;
+    this.#origins = new Set(corsOrigins.filter((origin) => origin !== "*"));
+    const ownNames = [...advertiseClientUrls, ...listenClientUrls].map((url) => url.hostname);
+    this.#hostNames = new Set([...hostWhitelist, ...ownNames].map((name) => name.toLowerCase()));
+  }
+
+  /** Sets the CORS headers. @throws Problem UnknownHost, ForeignOrigin */
+  check(exchange: HttpExchange): void {
+    const origin = exchange.header("origin");
+    const isNamedOrigin = origin !== undefined && this.#origins.has(origin);
+    if (this.#origins.size > 0) exchange.setHeader("Vary", "Origin");
+    if (isNamedOrigin) {
+      exchange.setHeader("Access-Control-Allow-Origin", origin);
+      exchange.setHeader("Access-Control-Allow-Headers", ALLOWED_HEADERS);
+      exchange.setHeader("Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, DELETE");
+      exchange.setHeader("Access-Control-Expose-Headers", EXPOSED_HEADERS);
+    }
+    const host = (exchange.header("host") ?? "").toLowerCase();
+    this.#checkHost(exchange, host);
+    if (isNamedOrigin || exchange.method === "GET" || exchange.method === "HEAD") return;
+    const site = exchange.header("sec-fetch-site");
+    const isSameOrigin =
+      site === undefined
+        ? origin === undefined || origin.toLowerCase().replace(/^https?:\/\//, "") === host
+        : site === "same-origin" || site === "none";
+    if (!isSameOrigin) {
+      throw new Problem(
+        "ForeignOrigin",
+        "requests from pages on other origins are rejected unless --cors names the origin",
+      );
+    }
+  }
+
+  /** A rebound page sends no Origin, so this check also applies to reads. */
+  #checkHost(exchange: HttpExchange, host: string): void {
+    if (exchange.isSecure || this.#host.replica.isAuthEnabled) return;
+    const name = host.replace(/:\d*$/, "").replace(/^\[(.*)]$/, "$1");
+    const isSafe = !name.includes(".") || isIP(name) !== 0 || PRIVATE_SUFFIX.test(name);
+    if (isSafe || this.#hostNames.has(name)) return;
+    throw new Problem(
+      "UnknownHost",
+      `host ${JSON.stringify(name)} is not allowed without TLS or auth; add it to --host-whitelist`,
+    );
+  }
+}

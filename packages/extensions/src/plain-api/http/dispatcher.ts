@@ -1,0 +1,150 @@
+/** Takes a request through the browser checks, routing, authentication and its route's handler. */
+
+import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server/extension";
+import { Calls } from "../data/calls.ts";
+import { withHorizon } from "../data/read-view.ts";
+import { API_PREFIX, JSON_BODY_FACTOR } from "../limits.ts";
+import { Problem } from "../problems.ts";
+import { BrowserGuard } from "./browser-guard.ts";
+import { identify } from "./credentials.ts";
+import { beginEventStream, endWithProblem } from "./event-stream.ts";
+import { OutputBudget, ResponseOutput } from "./output.ts";
+import type { Reply, Route } from "./route.ts";
+import { type Match, Router } from "./router.ts";
+
+const NO_BODY = Buffer.alloc(0);
+const PATH = RegExp(`^(?:\\w+://[^/]*)?${API_PREFIX}([^?#]*)`);
+
+export class Dispatcher {
+  readonly #host: ExtensionHost;
+  readonly #router: Router;
+  readonly #guard: BrowserGuard;
+  readonly #bodies: BodyReading;
+  readonly #budget: OutputBudget;
+  readonly #isReadOnly: boolean;
+  readonly #longLived = new Set<Calls>();
+
+  constructor(host: ExtensionHost, routes: readonly Route[], options: { isReadOnly: boolean }) {
+    this.#host = host;
+    this.#router = new Router(routes);
+    this.#guard = new BrowserGuard(host);
+    this.#bodies = new BodyReading(host.timers);
+    this.#budget = new OutputBudget(host.timers);
+    this.#isReadOnly = options.isReadOnly;
+    host.stopping.addEventListener("abort", () => {
+      for (const calls of this.#longLived) calls.cancel(new Problem("Stopped"));
+    });
+  }
+
+  async handle(exchange: HttpExchange, query: string): Promise<void> {
+    // A browser must never render a stored value, and no cache may keep one.
+    exchange.setHeader("X-Content-Type-Options", "nosniff");
+    exchange.setHeader("Content-Security-Policy", "default-src 'none'; sandbox");
+    exchange.setHeader("Cache-Control", "no-store, no-transform");
+    const output = new ResponseOutput(exchange, this.#budget);
+    const path = PATH.exec(exchange.target)?.[1] ?? "";
+    let match: Match | null = null;
+    try {
+      this.#guard.check(exchange);
+      if (exchange.method === "OPTIONS") {
+        exchange.setHeader("Allow", this.#router.methodsOf(path).join(", "));
+        exchange.respond(204, "");
+        return;
+      }
+      match = this.#router.match(exchange.method, path, query);
+      await this.#serve(exchange, output, match);
+    } catch (error) {
+      if (!(error instanceof Problem)) throw error;
+      this.#fail(exchange, output, error, match?.route.isEventStream === true);
+    }
+  }
+
+  async #serve(exchange: HttpExchange, output: ResponseOutput, { route, target, query }: Match) {
+    const host = this.#host;
+    const isReadOnly = this.#isReadOnly;
+    if (isReadOnly && !(route.isAllowedReadOnly ?? route.method === "GET"))
+      throw new Problem("ReadOnly");
+    const isLongLived = route.isLongLived?.(query) === true;
+    exchange.answersHalfClosed = !isLongLived;
+    const body = route.body === undefined ? NO_BODY : await this.#readBody(exchange, route);
+    const caller = route.isPublic
+      ? { address: exchange.remoteAddress }
+      : await identify(host, exchange);
+    const calls = new Calls(host, caller);
+    exchange.onGone(() => calls.cancel(new Problem("Canceled")));
+    if (isLongLived) {
+      if (host.stopping.aborted) throw new Problem("Stopped");
+      this.#longLived.add(calls);
+    }
+    try {
+      const reply = await route.handle({
+        target,
+        query,
+        body,
+        exchange,
+        calls,
+        output,
+        isReadOnly,
+      });
+      if (reply === null) return;
+      if (!route.isPublic) this.#setRevision(exchange, calls);
+      send(exchange, output, reply);
+    } catch (error) {
+      if (calls.revision > 0 && !exchange.hasBegun && !route.isEventStream)
+        this.#setRevision(exchange, calls);
+      throw withHorizon(calls, error);
+    } finally {
+      this.#longLived.delete(calls);
+    }
+  }
+
+  #setRevision(exchange: HttpExchange, calls: Calls): void {
+    exchange.setHeader("Kvorum-Revision", String(calls.revision || this.#host.replica.revision));
+  }
+
+  /** Stays pending if the client disconnects or stalls. @throws Problem RequestTooLarge */
+  async #readBody(exchange: HttpExchange, route: Route): Promise<Buffer> {
+    const { maxRequestBytes } = this.#host.config;
+    const maxBytes = route.body === "raw" ? maxRequestBytes : JSON_BODY_FACTOR * maxRequestBytes;
+    const body = await new Promise<Buffer | null>((resolve) =>
+      this.#bodies.read(exchange, resolve, maxBytes),
+    );
+    if (body !== null) return body;
+    throw new Problem(
+      "RequestTooLarge",
+      `the body exceeds ${maxBytes} bytes; see --max-request-bytes`,
+    );
+  }
+
+  #fail(
+    exchange: HttpExchange,
+    output: ResponseOutput,
+    problem: Problem,
+    isEventStream: boolean,
+  ): void {
+    // EventSource never reconnects after a status other than 200.
+    if (isEventStream && (exchange.hasBegun || problem.isTransient)) {
+      if (!exchange.hasBegun) beginEventStream(exchange, output, this.#host.replica.revision);
+      endWithProblem(exchange, problem);
+    } else if (exchange.hasBegun) {
+      exchange.destroy();
+    } else {
+      const { status } = problem;
+      // Offering Basic would make browsers prompt for a password and then replay it.
+      if (status === 401) exchange.setHeader("WWW-Authenticate", "Bearer");
+      if (status === 429 || status === 503) exchange.setHeader("Retry-After", "1");
+      send(exchange, output, {
+        status,
+        contentType: "application/problem+json",
+        body: `${JSON.stringify(problem)}\n`,
+        headers: problem.options.headers ?? {},
+      });
+    }
+  }
+}
+
+function send(exchange: HttpExchange, output: ResponseOutput, reply: Reply): void {
+  if (reply.contentType !== undefined) exchange.setHeader("Content-Type", reply.contentType);
+  for (const name in reply.headers) exchange.setHeader(name, reply.headers[name]!);
+  output.respond(reply.status, reply.body);
+}

@@ -1,0 +1,31 @@
+/** The Server-Sent Events format. */
+
+import type { HttpExchange } from "@kvorum/server/extension";
+import { RECONNECT_DELAY_MS } from "../limits.ts";
+import type { Problem } from "../problems.ts";
+import type { ResponseOutput } from "./output.ts";
+
+export function beginEventStream(
+  exchange: HttpExchange,
+  output: ResponseOutput,
+  revision: number,
+): void {
+  // Keeps nginx from buffering the stream.
+  exchange.setHeader("X-Accel-Buffering", "no");
+  output.begin("text/event-stream", revision);
+  exchange.write(`retry: ${RECONNECT_DELAY_MS}\n\n`);
+}
+
+/**
+ * @param data - JSON, which never contains a line break.
+ * @param id - the position to resume from. An empty string clears the client's position.
+ */
+export function event(name: string, data: string, id?: number | ""): string {
+  return `${id === undefined ? "" : `id: ${id}\n`}event: ${name}\ndata: ${data}\n\n`;
+}
+
+/** The event is not named `error`, because EventSource uses that name itself. */
+export function endWithProblem(exchange: HttpExchange, problem: Problem): void {
+  exchange.write(event("problem", JSON.stringify(problem)));
+  exchange.end();
+}

@@ -1,0 +1,136 @@
+/** Writes responses so that clients that read slowly, or not at all, cannot exhaust memory. */
+
+import type { Timers } from "@kvorum/base";
+import { type HttpExchange, IncompleteRequests, OutputStall } from "@kvorum/server/extension";
+import {
+  MAX_CONCURRENT_PAGES,
+  MAX_UNSENT_BYTES,
+  OUTPUT_STALL_MS,
+  TRACKED_RESPONSE_BYTES,
+} from "../limits.ts";
+
+/** How often the reservations of responses that have been read are released. */
+const SWEEP_INTERVAL_MS = 1000;
+
+/** The memory that all responses share. */
+export class OutputBudget {
+  readonly timers: Timers;
+  readonly #unsent = new IncompleteRequests(MAX_UNSENT_BYTES);
+  readonly #holders = new Set<ResponseOutput>();
+  readonly #waitingForPage: (() => void)[] = [];
+  #buildingCount = 0;
+  #isSweepArmed = false;
+
+  constructor(timers: Timers) {
+    this.timers = timers;
+  }
+
+  /** Runs `build` when fewer than MAX_CONCURRENT_PAGES other pages are being built. */
+  async withPageSlot<Result>(build: () => Promise<Result>): Promise<Result> {
+    if (this.#buildingCount < MAX_CONCURRENT_PAGES) this.#buildingCount++;
+    else await new Promise<void>((resolve) => this.#waitingForPage.push(resolve));
+    try {
+      return await build();
+    } finally {
+      const next = this.#waitingForPage.shift();
+      if (next === undefined) this.#buildingCount--;
+      else next();
+    }
+  }
+
+  /** Reserves `bytes` until the client has read them. This may disconnect it or another client. */
+  reserve(output: ResponseOutput, bytes: number): void {
+    if (this.#unsent.heldBytes + bytes > MAX_UNSENT_BYTES) this.#sweep();
+    this.#holders.add(output);
+    this.#unsent.book(output, bytes);
+    this.#armSweep();
+  }
+
+  #sweep(): void {
+    for (const output of this.#holders) {
+      if (output.isPending) continue;
+      this.#holders.delete(output);
+      this.#unsent.book(output, 0);
+    }
+  }
+
+  #armSweep(): void {
+    if (this.#isSweepArmed || this.#holders.size === 0) return;
+    this.#isSweepArmed = true;
+    this.timers.after(SWEEP_INTERVAL_MS, () => {
+      this.#isSweepArmed = false;
+      this.#sweep();
+      this.#armSweep();
+    });
+  }
+}
+
+/** The response to one request. */
+export class ResponseOutput {
+  readonly budget: OutputBudget;
+  readonly #exchange: HttpExchange;
+  #stall: OutputStall | null = null;
+  #isGone = false;
+  #wake = (): void => {};
+
+  constructor(exchange: HttpExchange, budget: OutputBudget) {
+    this.#exchange = exchange;
+    this.budget = budget;
+    exchange.onGone(() => {
+      this.#isGone = true;
+      this.#stall?.stop();
+      this.#wake();
+    });
+  }
+
+  get remoteAddress(): string {
+    return this.#exchange.remoteAddress;
+  }
+
+  /** Whether output is still waiting for the client. */
+  get isPending(): boolean {
+    return !this.#isGone && this.#exchange.bufferedBytes > 0;
+  }
+
+  /** Called by the budget when it needs this response's memory. */
+  giveWay(): void {
+    this.#exchange.destroy();
+  }
+
+  respond(status: number, body: string | Uint8Array): void {
+    const exchange = this.#exchange;
+    if (exchange.method === "HEAD") {
+      exchange.setHeader("Content-Length", String(Buffer.byteLength(body)));
+      exchange.respond(status, "");
+      return;
+    }
+    exchange.respond(status, body);
+    if (body.length >= TRACKED_RESPONSE_BYTES && this.isPending) this.#track(body.length);
+  }
+
+  /** Starts a streamed response with status 200. */
+  begin(contentType: string, revision: number): void {
+    this.#exchange.setHeader("Content-Type", contentType);
+    this.#exchange.setHeader("Kvorum-Revision", String(revision));
+    this.#exchange.begin(200);
+    this.#exchange.onDrain(() => this.#wake());
+  }
+
+  /** Resolves when the client can take more, or has disconnected. */
+  async write(chunk: string | Uint8Array): Promise<void> {
+    if (this.#exchange.write(chunk) || this.#isGone) return;
+    const drained = new Promise<void>((resolve) => {
+      this.#wake = resolve;
+    });
+    this.#track(this.#exchange.bufferedBytes);
+    await drained;
+    this.#stall?.stop();
+  }
+
+  #track(bytes: number): void {
+    const { timers } = this.budget;
+    this.#stall ??= new OutputStall({ exchange: this.#exchange, timers, limitMs: OUTPUT_STALL_MS });
+    this.#stall.watch();
+    this.budget.reserve(this, bytes);
+  }
+}

@@ -1,0 +1,81 @@
+/** A route of the plain API. The router, the validation and the OpenAPI document all derive from it. */
+
+import type { HttpExchange } from "@kvorum/server/extension";
+import type { Calls } from "../data/calls.ts";
+import type { ResponseOutput } from "./output.ts";
+import type { JsonSchema, Parameters, Query } from "./parameters.ts";
+
+export interface Route<Declared extends Parameters = Parameters> {
+  /** The OpenAPI operation ID. */
+  readonly id: string;
+  /** A GET route also serves HEAD. */
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
+  /**
+   * The path below the API prefix, with at most one variable. A variable at the end may contain
+   * slashes. A variable named `key` or `name` may be given as a query parameter instead.
+   */
+  readonly path: string;
+  readonly summary: string;
+  readonly query: Declared;
+  /** The request headers that the route reads, with their descriptions. */
+  readonly headers?: { readonly [name: string]: string };
+  /** A route without this member ignores the body. */
+  readonly body?: "raw" | JsonSchema;
+  /** The responses other than problems, by status. */
+  readonly responses: { readonly [status: number]: ResponseSpec };
+  /** The route ignores credentials. */
+  readonly isPublic?: boolean;
+  /** Overrides the default, which is that every method but GET is rejected in read-only mode. */
+  readonly isAllowedReadOnly?: boolean;
+  /**
+   * The response can wait indefinitely. It is canceled at shutdown or if the client closes its side
+   * of the connection.
+   */
+  readonly isLongLived?: (query: Query<Declared>) => boolean;
+  /** The response is an event stream, so transient problems are sent as events. */
+  readonly isEventStream?: boolean;
+  /** Returns null if it has sent the response itself. @throws Problem */
+  handle(request: ApiRequest<Declared>): Promise<Reply | null> | Reply;
+}
+
+export interface ResponseSpec {
+  readonly description: string;
+  /** The schema of each content type. */
+  readonly content?: { readonly [type: string]: JsonSchema };
+}
+
+export interface ApiRequest<Declared extends Parameters = Parameters> {
+  /** The percent-decoded variable of the path; empty if the path has none. */
+  readonly target: Buffer;
+  readonly query: Query<Declared>;
+  readonly body: Buffer;
+  readonly exchange: HttpExchange;
+  readonly calls: Calls;
+  readonly output: ResponseOutput;
+  readonly isReadOnly: boolean;
+}
+
+export interface Reply {
+  readonly status: number;
+  readonly contentType?: string;
+  readonly body: string | Uint8Array;
+  readonly headers?: { readonly [name: string]: string };
+}
+
+export function route<Declared extends Parameters>(definition: Route<Declared>): Route {
+  return definition as unknown as Route;
+}
+
+/** @param value - an object, or serialized JSON. */
+export function jsonReply(
+  status: number,
+  value: object | string,
+  headers: Reply["headers"] = {},
+): Reply {
+  const text = typeof value === "string" ? value : JSON.stringify(value);
+  return { status, contentType: "application/json", body: `${text}\n`, headers };
+}
+
+export function jsonResponse(description: string, schema: JsonSchema): ResponseSpec {
+  return { description, content: { "application/json": schema } };
+}

@@ -1,0 +1,79 @@
+/** Finds the route for a method and a path. */
+
+import { badRequest, Problem } from "../problems.ts";
+import { bytes, type Parameters, parseQuery, percentDecode, type Query } from "./parameters.ts";
+import type { Route } from "./route.ts";
+
+export interface Match {
+  readonly route: Route;
+  readonly target: Buffer;
+  readonly query: Query<Parameters>;
+}
+
+export const pathVariable = ({ path }: Route): string | undefined => /\{(\w+)}/.exec(path)?.[1];
+
+/**
+ * Returns the variant of a route that takes its path variable as a query parameter, or null. Clients
+ * and proxies rewrite `.` and `..` in a path, so some keys can only be named that way.
+ */
+export function queryVariant(route: Route): Route | null {
+  const variable = pathVariable(route);
+  if (variable !== "key" && variable !== "name") return null;
+  return {
+    ...route,
+    id: `${route.id}ByQuery`,
+    path: route.path.replace(`/{${variable}}`, ""),
+    query: { [variable]: bytes(`The ${variable}. Required.`), ...route.query },
+  };
+}
+
+interface Entry {
+  readonly route: Route;
+  readonly pattern: RegExp;
+  /** The query parameter that replaces the path variable. */
+  readonly targetParameter: string | undefined;
+}
+
+export class Router {
+  readonly #entries: readonly Entry[];
+
+  constructor(routes: readonly Route[]) {
+    this.#entries = routes.flatMap((route) => {
+      const variant = queryVariant(route);
+      const variable = variant === null && route.path.endsWith("{id}") ? "([^/]+)" : "(.+)";
+      const pattern = route.path.replaceAll(".", "\\.").replace(/\{\w+}/, variable);
+      const entry = { route, pattern: RegExp(`^${pattern}$`, "s"), targetParameter: undefined };
+      if (variant === null) return [entry];
+      const targetParameter = pathVariable(route);
+      return [entry, { route: variant, pattern: RegExp(`^${variant.path}/?$`), targetParameter }];
+    });
+  }
+
+  /** @param path - below the API prefix, not yet percent-decoded. @throws Problem */
+  match(method: string, path: string, queryString: string): Match {
+    const wanted = method === "HEAD" ? "GET" : method;
+    for (const { route, pattern, targetParameter } of this.#entries) {
+      const found = route.method === wanted ? pattern.exec(path) : null;
+      if (found === null) continue;
+      const query = parseQuery(route.query, queryString);
+      if (targetParameter === undefined)
+        return { route, query, target: percentDecode(found[1] ?? "") };
+      const target = query[targetParameter] as Buffer | undefined;
+      if (target?.length) return { route, query, target };
+      const usage = `${route.path}/{${targetParameter}} or ${route.path}?${targetParameter}=`;
+      throw badRequest(`the ${targetParameter} is missing or empty; use ${usage}`);
+    }
+    const allowed = this.methodsOf(path);
+    if (allowed.length === 0) throw new Problem("RouteNotFound");
+    throw new Problem("MethodNotAllowed", undefined, { headers: { Allow: allowed.join(", ") } });
+  }
+
+  methodsOf(path: string): string[] {
+    const methods = this.#entries
+      .filter(({ pattern }) => pattern.test(path))
+      .map(({ route }) => route.method);
+    return [
+      ...new Set(methods.flatMap((method) => (method === "GET" ? [method, "HEAD"] : [method]))),
+    ];
+  }
+}

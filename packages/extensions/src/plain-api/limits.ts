@@ -1,0 +1,51 @@
+/** Limits of the plain API. docs/plain-api.md lists the ones that users can reach. */
+
+export const API_PREFIX = "/api/v1";
+
+/** Items in a page of a range or a history. */
+export const DEFAULT_PAGE_ITEMS = 100;
+export const MAX_PAGE_ITEMS = 10_000;
+/** A page ends once it has reached this size, so it always has at least one item. */
+export const MAX_PAGE_BYTES = 4 << 20;
+/** Pages that are built concurrently. Further requests wait, which bounds memory. */
+export const MAX_CONCURRENT_PAGES = 16;
+
+/** The largest response of a transaction or another single call. Larger reads must use pages. */
+export const MAX_CALL_RESPONSE_BYTES = 16 << 20;
+/** JSON escapes and base64 make a body larger than the request that it encodes. */
+export const JSON_BODY_FACTOR = 2;
+/** Nested transactions in a request. */
+export const MAX_TRANSACTION_DEPTH = 16;
+/** Entity tags in a conditional header. */
+export const MAX_ENTITY_TAGS = 16;
+
+/** Responses of at least this size count against MAX_UNSENT_BYTES until the client has read them. */
+export const TRACKED_RESPONSE_BYTES = 16 << 10;
+/** Unsent response bytes of all clients. Above it, the client that holds the most is disconnected. */
+export const MAX_UNSENT_BYTES = 256 << 20;
+/** A client that reads nothing of a pending response for this long is disconnected. */
+export const OUTPUT_STALL_MS = 60_000;
+
+/** Prefixes in one watch. */
+export const MAX_WATCH_PREFIXES = 16;
+/** A revision that is larger than this is sent as several events. */
+export const MAX_EVENT_BYTES = 1 << 20;
+/** An idle stream sends a progress event this often, so that proxies keep it open. */
+export const PROGRESS_INTERVAL_MS = 15_000;
+/** A long poll that has timed out repeats its progress request this often until the watcher has caught up. */
+export const PROGRESS_RETRY_MS = 50;
+/** The reconnection delay that a stream suggests to its client. */
+export const RECONNECT_DELAY_MS = 1000;
+/** How often an idle watch checks whether its permission has been revoked. */
+export const PERMISSION_CHECK_INTERVAL_MS = 1000;
+/** The longest `wait` of a long poll or a lock. */
+export const MAX_WAIT_MS = 10 * 60_000;
+/** The largest revision that a long poll can return. A stream has no such limit. */
+export const MAX_POLLED_REVISION_BYTES = 64 << 20;
+
+/** Attempts of a call that fails because users or roles changed while it was in flight. */
+export const AUTH_CHANGE_ATTEMPTS = 3;
+/** The lease TTL of a lock without `ttl` or `lease`. */
+export const DEFAULT_LOCK_TTL_MS = 30_000;
+/** Delay before a waiting lock request retries a read that failed during an election. */
+export const LOCK_RETRY_DELAY_MS = 100;

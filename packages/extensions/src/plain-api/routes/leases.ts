@@ -1,0 +1,104 @@
+/** /leases: grant, inspect, renew and revoke leases. */
+
+import { lease } from "@kvorum/client";
+import { bytesListField, leaseText, parseLeaseId } from "../data/encoding.ts";
+import { grantLease, renewLease } from "../data/leases.ts";
+import * as parameter from "../http/parameters.ts";
+import { jsonReply, jsonResponse, route } from "../http/route.ts";
+import { badRequest, Problem } from "../problems.ts";
+import * as schema from "./schemas.ts";
+
+const leaseWithTtl = schema.object({ lease: schema.lease, ttl: schema.integer });
+
+export const createLease = route({
+  id: "createLease",
+  method: "POST",
+  path: "/leases",
+  summary: "Grant a lease",
+  query: { ttl: parameter.duration("The time to live. Required.", { minMs: 1 }) },
+  responses: {
+    201: jsonResponse("The lease and the TTL that was granted, in seconds", leaseWithTtl),
+  },
+  async handle({ query, calls }) {
+    if (query.ttl === undefined) throw badRequest("ttl is required");
+    const { id, ttl } = await grantLease(calls, query.ttl);
+    return jsonReply(201, { lease: leaseText(id), ttl }, { Location: `leases/${leaseText(id)}` });
+  },
+});
+
+export const listLeases = route({
+  id: "listLeases",
+  method: "GET",
+  path: "/leases",
+  summary: "List the IDs of all leases",
+  query: {},
+  responses: {
+    200: jsonResponse("The leases", schema.object({ leases: schema.array(schema.lease) })),
+  },
+  async handle({ calls }) {
+    const { leases } = await calls.call(lease.leases, {});
+    return jsonReply(200, { leases: leases.map(({ ID }) => leaseText(ID)) });
+  },
+});
+
+export const getLease = route({
+  id: "getLease",
+  method: "GET",
+  path: "/leases/{id}",
+  summary: "Read the remaining TTL of a lease",
+  query: { keys: parameter.boolean("Also list the attached keys. Needs read permission on them.") },
+  responses: {
+    200: jsonResponse(
+      "The lease, with TTLs in seconds",
+      schema.object(
+        { lease: schema.lease, ttl: schema.integer, grantedTtl: schema.integer },
+        schema.bytesList("keys"),
+      ),
+    ),
+  },
+  async handle({ target, query, calls }) {
+    const ID = idOf(target);
+    const { TTL, grantedTTL, keys } = await calls.call(lease.timeToLive, {
+      ID,
+      keys: query.keys === true,
+    });
+    if (TTL < 0) throw new Problem("LeaseNotFound");
+    const attached =
+      query.keys === true ? bytesListField("keys", keys.toSorted(Buffer.compare)) : {};
+    return jsonReply(200, { lease: leaseText(ID), ttl: TTL, grantedTtl: grantedTTL, ...attached });
+  },
+});
+
+export const renew = route({
+  id: "renewLease",
+  method: "POST",
+  path: "/leases/{id}/renew",
+  summary: "Renew a lease",
+  query: {},
+  responses: { 200: jsonResponse("The lease and its new TTL, in seconds", leaseWithTtl) },
+  async handle({ target, calls }) {
+    const id = idOf(target);
+    return jsonReply(200, { lease: leaseText(id), ttl: await renewLease(calls, id) });
+  },
+});
+
+export const revoke = route({
+  id: "revokeLease",
+  method: "DELETE",
+  path: "/leases/{id}",
+  summary: "Revoke a lease and delete its keys",
+  query: {},
+  responses: {
+    200: jsonResponse("The lease was revoked", schema.object({ revision: schema.integer })),
+  },
+  async handle({ target, calls }) {
+    await calls.call(lease.revoke, { ID: idOf(target) });
+    return jsonReply(200, { revision: calls.revision });
+  },
+});
+
+function idOf(target: Buffer): bigint {
+  const id = parseLeaseId(target.toString("latin1"));
+  if (id === null) throw badRequest("the lease ID must be a nonzero hexadecimal number");
+  return id;
+}

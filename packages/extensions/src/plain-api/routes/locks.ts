@@ -1,0 +1,170 @@
+/** /locks/{name}: the same queue of keys that `etcdctl lock` and the library's Mutex use. */
+
+import { kv } from "@kvorum/client";
+import { RequestError } from "@kvorum/proto";
+import * as pb from "@kvorum/proto/etcdserverpb";
+import {
+  type AcquiredLock,
+  acquireLock,
+  isWaiter,
+  queueRange,
+  tryLock,
+  waiterKey,
+} from "@kvorum/recipes";
+import type { Calls } from "../data/calls.ts";
+import { bytesField, leaseText } from "../data/encoding.ts";
+import { discardLease, type GrantedLease, grantLease, renewLease } from "../data/leases.ts";
+import { recipeCalls } from "../data/recipe-calls.ts";
+import * as parameter from "../http/parameters.ts";
+import { jsonReply, jsonResponse, route } from "../http/route.ts";
+import { DEFAULT_LOCK_TTL_MS, MAX_WAIT_MS } from "../limits.ts";
+import { badRequest, Problem } from "../problems.ts";
+import * as schema from "./schemas.ts";
+
+const participant = { lease: schema.lease, token: schema.integer };
+
+export const acquire = route({
+  id: "acquireLock",
+  method: "POST",
+  path: "/locks/{name}",
+  summary: "Acquire a lock. The holder must renew its lease",
+  query: {
+    ttl: parameter.duration(
+      `Hold the lock with a new lease of this TTL. Default: ${DEFAULT_LOCK_TTL_MS / 1000}s.`,
+      { minMs: 1 },
+    ),
+    lease: parameter.leaseId(
+      "Hold the lock with this lease. A retry then finds its own position in the queue.",
+    ),
+    wait: parameter.duration("Wait this long for the lock. Default: one attempt.", {
+      maxMs: MAX_WAIT_MS,
+    }),
+  },
+  responses: {
+    201: jsonResponse(
+      "The lock. `token` is the create revision of its key, and grows with each holder",
+      schema.object({ ...participant, ttl: schema.integer }, schema.bytes("key")),
+    ),
+  },
+  isLongLived: () => true,
+  async handle({ target: name, query, calls }) {
+    if (query.ttl !== undefined && query.lease !== undefined)
+      throw badRequest("give ttl or lease, not both");
+    // Writes are not canceled halfway, so that a key is never left behind unnoticed.
+    const writes = calls.detached();
+    const lease =
+      query.lease === undefined
+        ? await grantLease(writes, query.ttl ?? DEFAULT_LOCK_TTL_MS)
+        : { id: query.lease, ttl: await renewLease(calls, query.lease) };
+    try {
+      const lock = await waitForLock(writes, calls, name, lease, query.wait ?? 0);
+      calls.throwIfCanceled();
+      calls.revision = lock.header?.revision ?? 0;
+      return jsonReply(201, {
+        ...bytesField("key", lock.key),
+        lease: leaseText(lease.id),
+        ttl: lease.ttl,
+        token: lock.revision,
+      });
+    } catch (error) {
+      if (query.lease === undefined) await discardLease(calls, lease.id);
+      throw error;
+    }
+  },
+});
+
+/** Renews the lease during the wait, and once more afterwards so that the holder gets the full TTL. */
+async function waitForLock(
+  writes: Calls,
+  waiting: Calls,
+  name: Uint8Array,
+  lease: GrantedLease,
+  waitMs: number,
+): Promise<AcquiredLock> {
+  const { timers } = writes.host;
+  const recipe = recipeCalls(writes, waiting);
+  const candidate = { name, leaseId: lease.id };
+  if (waitMs === 0) {
+    const lock = await tryLock(recipe, candidate);
+    if (lock === null) throw new Problem("LockBusy");
+    return lock;
+  }
+  const renew = (): void => {
+    renewal = timers.after((lease.ttl * 1000) / 3, renew);
+    renewLease(writes, lease.id).catch((error: unknown) => {
+      if (!(error instanceof Problem)) waiting.cancel(new Problem("Unavailable", String(error)));
+      else if (!error.isTransient) waiting.cancel(error);
+    });
+  };
+  let renewal = timers.after((lease.ttl * 1000) / 3, renew);
+  const timeout = timers.after(waitMs, () =>
+    waiting.cancel(new Problem("LockBusy", `the lock was not released within ${waitMs / 1000} s`)),
+  );
+  try {
+    const lock = await acquireLock(recipe, candidate);
+    timeout.cancel();
+    await renewLease(writes, lease.id);
+    return lock;
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    throw new Problem(
+      error.code === "SessionExpired" ? "LeaseNotFound" : "Unavailable",
+      error.message,
+    );
+  } finally {
+    renewal.cancel();
+    timeout.cancel();
+  }
+}
+
+const queued = schema.object(participant, { ...schema.bytes("key"), ...schema.bytes("value") });
+
+export const inspect = route({
+  id: "getLock",
+  method: "GET",
+  path: "/locks/{name}",
+  summary: "List the holder and the waiters of a lock or an election",
+  query: {},
+  responses: {
+    200: jsonResponse(
+      "The holder, and the waiters in order",
+      schema.object({
+        revision: schema.integer,
+        holder: schema.nullable(queued),
+        waiters: schema.array(queued),
+      }),
+    ),
+  },
+  async handle({ target: name, calls }) {
+    const order = { sortTarget: pb.SortTarget.CREATE, sortOrder: pb.SortOrder.ASCEND };
+    const { kvs } = await calls.call(kv.range, { ...queueRange(name), ...order });
+    const [holder = null, ...waiters] = kvs
+      .filter((entry) => isWaiter(name, entry))
+      .map(({ key, value, lease, createRevision }) => ({
+        ...bytesField("key", key),
+        ...bytesField("value", value),
+        lease: leaseText(lease),
+        token: createRevision,
+      }));
+    return jsonReply(200, { revision: calls.revision, holder, waiters });
+  },
+});
+
+export const release = route({
+  id: "releaseLock",
+  method: "DELETE",
+  path: "/locks/{name}",
+  summary: "Release a lock",
+  query: { lease: parameter.leaseId("The lease that holds the lock. Required.") },
+  responses: {
+    200: jsonResponse("The lock was released", schema.object({ revision: schema.integer })),
+  },
+  async handle({ target: name, query, calls }) {
+    if (query.lease === undefined) throw badRequest("lease is required");
+    const { deleted } = await calls.call(kv.deleteRange, {
+      key: waiterKey({ name, leaseId: query.lease }),
+    });
+    if (deleted === 0) throw new Problem("LockNotHeld");
+    return jsonReply(200, { revision: calls.revision });
+  },
+});

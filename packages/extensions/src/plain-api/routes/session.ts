@@ -1,0 +1,73 @@
+/** /login and /me: get a token, and find out what the caller may do. */
+
+import { auth } from "@kvorum/client";
+import { bytesField } from "../data/encoding.ts";
+import { ofRequest } from "../data/ranges.ts";
+import { accessOf } from "../data/read-view.ts";
+import { JsonFields, parseJsonBody } from "../http/json-body.ts";
+import { jsonReply, jsonResponse, route } from "../http/route.ts";
+import * as schema from "./schemas.ts";
+
+export const login = route({
+  id: "login",
+  method: "POST",
+  path: "/login",
+  summary: "Exchange a user name and password for a Bearer token",
+  query: {},
+  body: schema.strictObject({ user: schema.string, password: schema.string }),
+  responses: { 200: jsonResponse("The token", schema.object({ token: schema.string })) },
+  isPublic: true,
+  isAllowedReadOnly: true,
+  async handle({ body, calls }) {
+    const fields = new JsonFields(parseJsonBody(body), "").allow(["user", "password"]);
+    const [name, password] = [fields.string("user"), fields.string("password")];
+    if (name === undefined || password === undefined) throw fields.error("needs user and password");
+    const { token } = await calls.call(auth.authenticate, { name, password });
+    return jsonReply(200, { token });
+  },
+});
+
+export const me = route({
+  id: "getMe",
+  method: "GET",
+  path: "/me",
+  summary: "Describe the caller and their permissions",
+  query: {},
+  responses: {
+    200: jsonResponse(
+      "The caller. `isRoot` is true if every operation is permitted. A permission without `to` is unbounded",
+      schema.object({
+        authEnabled: schema.boolean,
+        readOnly: schema.boolean,
+        user: schema.nullable(schema.string),
+        isRoot: schema.boolean,
+        roles: schema.array(schema.string),
+        permissions: schema.array(
+          schema.object(
+            { read: schema.boolean, write: schema.boolean },
+            { ...schema.bytes("from"), ...schema.bytes("to") },
+          ),
+        ),
+      }),
+    ),
+  },
+  async handle({ calls, isReadOnly }) {
+    const access = await accessOf(calls);
+    return jsonReply(200, {
+      authEnabled: access !== null,
+      readOnly: isReadOnly,
+      user: access?.user ?? null,
+      isRoot: access?.isRoot ?? true,
+      roles: access?.roles ?? [],
+      permissions: (access?.permissions ?? []).map((permission) => {
+        const { start, end } = ofRequest(permission);
+        return {
+          read: permission.read,
+          write: permission.write,
+          ...bytesField("from", start),
+          ...(end && bytesField("to", end)),
+        };
+      }),
+    });
+  },
+});

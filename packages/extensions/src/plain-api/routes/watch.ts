@@ -1,0 +1,214 @@
+/** /watch and /changes: follow changes as Server-Sent Events or by long polling. */
+
+import type { Calls } from "../data/calls.ts";
+import { ChangeFeed, type FeedItem, resumeProblem } from "../data/change-feed.ts";
+import { type EntryOptions, entryOptions, withLists } from "../data/encoding.ts";
+import { type PageRequest, readPage } from "../data/listing.ts";
+import { ALL_KEYS, type Interval, ofKey, ofPrefix, union } from "../data/ranges.ts";
+import { openView } from "../data/read-view.ts";
+import { beginEventStream, event } from "../http/event-stream.ts";
+import type { ResponseOutput } from "../http/output.ts";
+import * as parameter from "../http/parameters.ts";
+import { jsonReply, jsonResponse, route } from "../http/route.ts";
+import {
+  MAX_EVENT_BYTES,
+  MAX_PAGE_BYTES,
+  MAX_PAGE_ITEMS,
+  MAX_POLLED_REVISION_BYTES,
+  MAX_WAIT_MS,
+  MAX_WATCH_PREFIXES,
+  PROGRESS_INTERVAL_MS,
+} from "../limits.ts";
+import { badRequest, Problem } from "../problems.ts";
+import * as schema from "./schemas.ts";
+
+const followed = {
+  key: parameter.bytes("Follow this key."),
+  prefix: parameter.bytesList(
+    "Follow the keys with this prefix. May be repeated.",
+    MAX_WATCH_PREFIXES,
+  ),
+  after: parameter.integer(
+    "Report the changes after this revision. Default: the current revision.",
+    0,
+  ),
+  previous: parameter.boolean("Add the previous entry to each change."),
+  values: parameter.boolean("With false, changes have `size` instead of a value."),
+  maxValueBytes: parameter.integer("Changes with a longer value have `size` instead.", 0),
+};
+
+function intervalsOf({ key, prefix }: parameter.Query<typeof followed>): Interval[] {
+  if (prefix !== undefined && key === undefined) return union(prefix.map(ofPrefix));
+  if (key?.length && prefix === undefined) return [ofKey(key)];
+  throw badRequest("give either key or prefix; an empty prefix follows every key");
+}
+
+export const watch = route({
+  id: "watch",
+  method: "GET",
+  path: "/watch",
+  summary: "Stream changes as Server-Sent Events",
+  query: {
+    ...followed,
+    snapshot: parameter.boolean("Send the current entries first, unless the stream can resume."),
+  },
+  headers: { "Last-Event-ID": "Resume after this revision. Overrides `after`." },
+  responses: {
+    200: {
+      description: "The events ready, change, progress, reset, entries and problem",
+      content: { "text/event-stream": schema.string },
+    },
+  },
+  isLongLived: () => true,
+  isEventStream: true,
+  async handle({ query, exchange, calls, output }) {
+    const intervals = intervalsOf(query);
+    const resumeFrom = lastEventId(exchange.header("last-event-id")) ?? query.after;
+    const { revision: current } = await openView(calls, intervals);
+    const problem = resumeFrom === undefined ? null : resumeProblem(calls, resumeFrom, current);
+    if (problem !== null && query.snapshot !== true) throw problem;
+    if (exchange.method === "HEAD")
+      return { status: 200, contentType: "text/event-stream", body: "" };
+    beginEventStream(exchange, output, current);
+    const canResume = resumeFrom !== undefined && problem === null;
+    const after = canResume ? resumeFrom : current;
+    const options = entryOptions(query);
+    if (query.snapshot === true && !canResume)
+      await sendSnapshot(calls, output, intervals, current, options);
+    await sendChanges(
+      calls,
+      output,
+      new ChangeFeed(calls, { ...options, previous: query.previous, intervals, after }),
+      after,
+    );
+    return null;
+  },
+});
+
+function lastEventId(header: string | undefined): number | undefined {
+  if (!header) return undefined;
+  if (!/^\d{1,15}$/.test(header)) throw badRequest("Last-Event-ID must be a revision");
+  return Number(header);
+}
+
+async function sendSnapshot(
+  calls: Calls,
+  output: ResponseOutput,
+  intervals: readonly Interval[],
+  revision: number,
+  options: EntryOptions,
+): Promise<void> {
+  // Clearing the ID makes an interrupted snapshot start over.
+  await output.write(event("reset", JSON.stringify({ revision }), ""));
+  for (let start: Uint8Array | null = ALL_KEYS.start; start !== null; ) {
+    // A slow client must not keep reading after its permission has been revoked.
+    await openView(calls.detached(), intervals, { revision, stale: true });
+    const request: PageRequest = {
+      ...options,
+      intervals,
+      revision,
+      start,
+      limit: MAX_PAGE_ITEMS,
+      maxBytes: MAX_EVENT_BYTES,
+    };
+    const { entries, next } = await output.budget.withPageSlot(() => readPage(calls, request));
+    if (entries.length > 0)
+      await output.write(event("entries", withLists({ revision }, { entries })));
+    start = next;
+  }
+}
+
+async function sendChanges(
+  calls: Calls,
+  output: ResponseOutput,
+  feed: ChangeFeed,
+  after: number,
+): Promise<void> {
+  const { clock, timers } = calls.host;
+  let sentMs = clock.monotonicMs();
+  const checkIdle = (): void => {
+    const idleMs = clock.monotonicMs() - sentMs;
+    if (idleMs >= PROGRESS_INTERVAL_MS) feed.requestProgress();
+    timer = timers.after(PROGRESS_INTERVAL_MS - (idleMs % PROGRESS_INTERVAL_MS), checkIdle);
+  };
+  let timer = timers.after(PROGRESS_INTERVAL_MS, checkIdle);
+  let preamble = event("ready", JSON.stringify({ revision: after }), after);
+  try {
+    for await (const batch of feed.batches()) {
+      const text = preamble + batch.map(eventOf).join("");
+      preamble = "";
+      if (text === "") continue;
+      await output.write(text);
+      sentMs = clock.monotonicMs();
+    }
+  } finally {
+    timer.cancel();
+  }
+}
+
+/** Only the last part of a revision has an ID, so that resuming never splits a transaction. */
+function eventOf({ revision, changes, more }: FeedItem): string {
+  if (changes.length === 0) return event("progress", JSON.stringify({ revision }), revision);
+  if (more) return event("change", withLists({ revision, more }, { changes }));
+  return event("change", withLists({ revision }, { changes }), revision);
+}
+
+export const poll = route({
+  id: "getChanges",
+  method: "GET",
+  path: "/changes",
+  summary: "Return changes in whole revisions, as soon as there are any",
+  query: {
+    ...followed,
+    wait: parameter.duration("Wait this long for a change. Default: do not wait.", {
+      maxMs: MAX_WAIT_MS,
+    }),
+  },
+  responses: {
+    200: jsonResponse(
+      "The changes, which may be none. Pass `revision` as the next `after`",
+      schema.object({ revision: schema.integer, changes: schema.array(schema.ref("Change")) }),
+    ),
+  },
+  isLongLived: ({ wait }) => wait !== undefined,
+  async handle({ query, calls }) {
+    const intervals = intervalsOf(query);
+    const { revision: current } = await openView(calls, intervals);
+    const { after = current, wait = 0 } = query;
+    const problem = resumeProblem(calls, after, current);
+    if (problem !== null) throw problem;
+    const feed = new ChangeFeed(calls, {
+      ...entryOptions(query),
+      previous: query.previous,
+      intervals,
+      after,
+    });
+    const timer = calls.host.timers.after(wait, () => feed.finish());
+    try {
+      const { revision, changes } = await firstRevisions(feed);
+      return jsonReply(200, withLists({ revision }, { changes }));
+    } finally {
+      timer.cancel();
+    }
+  },
+});
+
+/** Collects whole revisions until a batch is complete or a page is full. */
+async function firstRevisions(feed: ChangeFeed): Promise<{ revision: number; changes: string[] }> {
+  const result = { revision: 0, changes: [] as string[] };
+  let bytes = 0;
+  for await (const batch of feed.batches()) {
+    for (const { revision, changes, more } of batch) {
+      result.revision = revision;
+      for (const change of changes) {
+        result.changes.push(change);
+        bytes += change.length;
+      }
+      if (bytes > MAX_POLLED_REVISION_BYTES)
+        throw new Problem("ResponseTooLarge", `revision ${revision} is too large for polling`);
+      if (!more && bytes >= MAX_PAGE_BYTES) return result;
+    }
+    if (batch.at(-1)?.more === false) break;
+  }
+  return result;
+}

@@ -1,0 +1,154 @@
+/** The state of the local member that extensions may read directly, without consensus or permission checks. */
+
+import { bytesToUtf8 } from "@kvorum/base";
+import type { CallContext } from "@kvorum/http2";
+import type { MemberStatus } from "@kvorum/member";
+import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
+import type { KeyBrowser } from "@kvorum/store";
+import type { Identity } from "../auth/callers.ts";
+import type { PasswordCall, Passwords } from "../auth/passwords.ts";
+import type { GrpcMember } from "../member/grpc-member.ts";
+import { afterPatientReadIndex } from "../services/unary.ts";
+
+export interface LocalCaller {
+  /** Without an identity, the call is authenticated by the `token` in its metadata. */
+  readonly identity?: Identity | undefined;
+  /** The address of the client that the extension is acting for, if any. */
+  readonly address?: string | undefined;
+  readonly metadata?: readonly (readonly [name: string, value: string])[] | undefined;
+  /** A larger unary response fails the call instead of being buffered. */
+  readonly maxResponseBytes?: number | undefined;
+}
+
+export interface UserAccess {
+  readonly user: string;
+  readonly isRoot: boolean;
+  readonly roles: readonly string[];
+  readonly permissions: readonly {
+    readonly key: Uint8Array;
+    readonly rangeEnd: Uint8Array;
+    readonly read: boolean;
+    readonly write: boolean;
+  }[];
+}
+
+const OPEN = { isOpen: true };
+
+/** Errors are returned, not thrown, because an extension's bundle cannot use `instanceof` on them. */
+export class ReplicaView {
+  readonly #member: GrpcMember;
+  readonly #passwords: Passwords;
+  readonly #contextOf: (caller: LocalCaller) => Pick<CallContext, "metadata" | "peer">;
+
+  constructor(
+    member: GrpcMember,
+    passwords: Passwords,
+    contextOf: (caller: LocalCaller) => Pick<CallContext, "metadata" | "peer">,
+  ) {
+    this.#member = member;
+    this.#passwords = passwords;
+    this.#contextOf = contextOf;
+  }
+
+  get id(): bigint {
+    return this.#member.id;
+  }
+  get clusterId(): bigint {
+    return this.#member.clusterId;
+  }
+  /** The newest applied revision. */
+  get revision(): number {
+    return this.#member.store.revision;
+  }
+  /** Older revisions cannot be read. Not positive before the first compaction. */
+  get compactRevision(): number {
+    return this.#member.store.compactRevision;
+  }
+  /** Check the caller's permission with a Range call before you return anything from it. */
+  readonly keys: Pick<KeyBrowser, "seek" | "read" | "changeBefore"> = {
+    seek: (range, revision) => this.#browse((keys) => keys.seek(range, revision)),
+    read: (key, revision) => this.#browse((keys) => keys.read(key, revision)),
+    changeBefore: (key, revision) => this.#browse((keys) => keys.changeBefore(key, revision)),
+  };
+  get isAuthEnabled(): boolean {
+    return this.#member.store.auth.isEnabled;
+  }
+  /** Increases whenever a user or a role changes. */
+  get authRevision(): number {
+    return this.#member.store.auth.revision;
+  }
+  /** Time since the last contact with a leader, overestimated by up to two heartbeat intervals. */
+  get leaderSilenceMs(): number {
+    return this.#member.replica.leadership.leaderSilenceMs;
+  }
+
+  /** A read can only fail on corrupt data, which stops the member as it does for any other read. */
+  #browse<Result>(read: (keys: KeyBrowser) => Result): Result {
+    try {
+      return read(this.#member.store.keys);
+    } catch (error) {
+      this.#member.fail(error);
+      throw error;
+    }
+  }
+
+  status(): MemberStatus {
+    return this.#member.status();
+  }
+
+  members(): readonly etcdserverpb.Member[] {
+    return this.#member.members();
+  }
+
+  /** Resolves with null once this member has applied everything that was committed before the call. */
+  readIndex(): Promise<RequestError | null> {
+    return new Promise((resolve) => afterPatientReadIndex(this.#member, OPEN, resolve));
+  }
+
+  /** Resolves with null if the password is correct. Correct passwords are cached until they change. */
+  async verifyPassword(
+    user: string,
+    password: string,
+    call: PasswordCall,
+  ): Promise<RequestError | null> {
+    const storedHash = (): string =>
+      bytesToUtf8(this.#member.store.auth.user(user)?.password ?? new Uint8Array(0));
+    if (this.#passwords.isRemembered(password, storedHash())) return null;
+    // The user may have just been added or changed on another member. Without quorum, use the local state.
+    if (this.#member.hasLeader) await this.readIndex();
+    const hash = storedHash();
+    try {
+      const isCorrect = await this.#passwords.verifyAndRemember(password, hash, call);
+      return isCorrect === true && storedHash() === hash ? null : new RequestError("AuthFailed");
+    } catch (error) {
+      if (error instanceof RequestError) return error;
+      throw error;
+    }
+  }
+
+  /** Resolves with the caller's roles and permissions, or with null while auth is off. */
+  async accessOf(caller: LocalCaller): Promise<UserAccess | RequestError | null> {
+    const { callers, store } = this.#member;
+    const context = this.#contextOf(caller);
+    const error = callers.isEarly(context) ? await this.readIndex() : null;
+    if (error !== null) return error;
+    try {
+      const user = callers.known(context)?.username;
+      if (user === undefined) return null;
+      const roles = store.auth.user(user)?.roles ?? [];
+      const { READ, WRITE } = authpb.PermissionType;
+      const permissions = roles
+        .flatMap((role) => store.auth.role(role)?.keyPermission ?? [])
+        .map(({ key, rangeEnd, permType }) => ({
+          key,
+          rangeEnd,
+          read: permType !== WRITE,
+          write: permType !== READ,
+        }));
+      return { user, isRoot: roles.includes("root"), roles, permissions };
+    } catch (cause) {
+      if (cause instanceof RequestError) return cause;
+      throw cause;
+    }
+  }
+}
