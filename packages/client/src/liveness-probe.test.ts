@@ -1,6 +1,5 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SeededRandom } from "@kvorum/base";
 import { FakeTime, settled } from "@kvorum/base/testing";
 import { GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
 import { CallFailure, type Channel } from "./channel.ts";
@@ -20,7 +19,8 @@ function cluster(endpoints: readonly string[]) {
     endpoints,
     clock: time,
     timers: time,
-    random: new SeededRandom(1),
+    // Start at the first endpoint.
+    random: { below: () => 0 },
     callTimeoutMs: 5_000,
     probesLiveness: true,
     onConnectionChange: ({ endpoint, state }) => changes.push(`${endpoint} ${state}`),

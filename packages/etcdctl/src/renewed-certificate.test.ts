@@ -76,16 +76,19 @@ test("certificates stay in use while one of their files is away", {
   assert.deepEqual(read(), first);
 });
 
-test("an authority that comes through a pipe is read once", {
-  skip: process.platform === "win32",
+test("a CA file that is a pipe is read only once", {
+  skip: skipWithout("openssl"),
 }, () => {
   using directory = TemporaryDirectory.create({ name: "etcdctl-pipe" });
-  const pipe = join(directory.path, "ca");
+  const pipe = join(directory.path, "pipe");
   execFileSync("mkfifo", [pipe]);
-  const writer = spawn("sh", ["-c", 'echo PEM > "$0"; : > "$0"', pipe], { stdio: "ignore" });
+  const { cert } = new OpensslAuthority(directory.path);
+  const writer = spawn("sh", ["-c", 'cat "$1" > "$0"; : > "$0"', pipe, cert], { stdio: "ignore" });
   try {
     const read = readTlsSettings({ ...plain, files: ["", "", pipe] })!;
-    assert.equal(String(read().ca), "PEM\n");
+    const first = read().ca;
+    assert.equal(Buffer.from(first!).toString(), readFileSync(cert, "utf8"));
+    assert.deepEqual(read().ca, first);
   } finally {
     writer.kill();
   }

@@ -203,6 +203,8 @@ test("Observe sends each leader and each of its proclamations", async () => {
   const seen = () =>
     observer.messages.map((m) => text(v3electionpb.decodeLeaderResponse(m).kv!.value));
   const leader = wonLeader(await site.campaign(1n, "a"));
+  // This member never runs catch-up, so the observer's watch must exist before the next write.
+  await turns();
   await site.campaign(2n, "b");
   await turns();
   assert.deepEqual(seen(), ["a"]);

@@ -173,8 +173,8 @@ test("stack traces name lines of the sources, also after a part was loaded", { s
   using directory = TemporaryDirectory.create({ name: "places" });
   const file = join(directory.path, "file");
   writeFileSync(file, "");
-  const failures = { off: "failed to listen", on: "the proxy cannot start" };
-  for (const [proxy, message] of Object.entries(failures)) {
+  const calls = { off: "log.fatal(failure.message", on: 'log.fatal("the proxy cannot start"' };
+  for (const [proxy, call] of Object.entries(calls)) {
     const argv = [
       ...[join(repositoryRoot, "dist", "etcd.cjs"), "--proxy", proxy, "--data-dir", "data"],
       ...["--listen-client-urls", `unix://${file}/socket`, "--listen-peer-urls", "unix://peer:1"],
@@ -194,6 +194,6 @@ test("stack traces name lines of the sources, also after a part was loaded", { s
     const place = /"stacktrace":"\w+ \((packages\/[^:]+):(\d+)\)/.exec(stderr);
     assert.ok(place !== null, stderr);
     const lines = readFileSync(join(repositoryRoot, place[1]!), "utf8").split("\n");
-    assert.ok(lines[Number(place[2]) - 1]!.includes(`log.fatal("${message}"`), stderr);
+    assert.ok(lines[Number(place[2]) - 1]!.includes(call), stderr);
   }
 });
