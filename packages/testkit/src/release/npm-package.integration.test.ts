@@ -222,6 +222,51 @@ test("kvorum-client is small, self-contained and can be bundled in both formats"
   }
 });
 
+const BUNDLERS_AND_RUNTIMES = ["webpack@5.114.2", "@vercel/ncc@0.45.0", "bun@1.5.0", "deno@2.9.6"];
+
+const LOCKING_PROGRAM = `
+import { Etcd, Mutex } from "kvorum-client";
+const etcd = new Etcd({ endpoints: process.env.ENDPOINT, timeoutMs: 60000 });
+new Mutex(etcd, "lock")
+  .run(() => etcd.put("k", process.env.VALUE).then(() => etcd.get("k")))
+  .then(console.log)
+  .finally(() => etcd.close());
+`;
+
+const WEBPACK_BUILD = `
+require("webpack")(
+  { mode: "none", target: "node", entry: "./main.mjs", output: { path: process.argv[1] } },
+  (error, stats) => { if (error || stats.hasErrors()) throw error ?? new Error(stats.toString()); },
+);
+`;
+
+test("kvorum-client works when bundled by webpack or ncc, and on Bun and Deno", async () => {
+  const project = emptyProject("other-runtimes");
+  npmInstall(project, clientTarball(), ...BUNDLERS_AND_RUNTIMES);
+  writeFileSync(join(project, "main.mjs"), LOCKING_PROGRAM);
+  // The bundles are written outside the project, so that they cannot use its node_modules.
+  const [webpack, ncc] = [join(directory.path, "webpack"), join(directory.path, "ncc")];
+  run(process.execPath, ["-e", WEBPACK_BUILD, webpack], project);
+  run(commandOf(project, "ncc"), ["build", "main.mjs", "--no-cache", "--out", ncc], project);
+  const commands = {
+    webpack: [process.execPath, join(webpack, "main.js")],
+    ncc: [process.execPath, join(ncc, "index.mjs")],
+    bun: [commandOf(project, "bun"), "main.mjs"],
+    deno: [commandOf(project, "deno"), "run", "--allow-all", "main.mjs"],
+  };
+  const argv = [commandOf(plainProject(), "etcd")] as const;
+  await withCluster(
+    { programs: [{ label: "installed", argv, isKvorum: true }] },
+    async ({ members }) => {
+      const ENDPOINT = `127.0.0.1:${members[0]!.place.clientPort}`;
+      for (const [VALUE, [program, ...args]] of Object.entries(commands)) {
+        const offline = { DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
+        assert.equal(run(program!, args, project, { ...offline, ENDPOINT, VALUE }), `${VALUE}\n`);
+      }
+    },
+  );
+});
+
 for (const manager of ["pnpm", "yarn"]) {
   test(`${manager} installs both packages, and the test server works with kvorum-client`, () => {
     const project = emptyProject(manager);
