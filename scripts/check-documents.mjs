@@ -11,7 +11,15 @@ function documents() {
   const readmes = readdirSync(join(root, "packages"))
     .map((name) => join("packages", name, "README.md"))
     .filter((path) => existsSync(join(root, path)));
-  return ["README.md", "ARCHITECTURE.md", ...manuals, ...readmes].map((path) => join(root, path));
+  return [
+    "README.md",
+    "ARCHITECTURE.md",
+    "CHANGELOG.md",
+    "CONTRIBUTING.md",
+    "SECURITY.md",
+    ...manuals,
+    ...readmes,
+  ].map((path) => join(root, path));
 }
 
 /** All files and folders of the sources, by their paths from the root. */

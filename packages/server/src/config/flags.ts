@@ -85,7 +85,7 @@ const table = {
   "listen-client-http-urls": of("Member", "optionalUrls", [], "URLs for HTTP clients only; the client URLs then speak only gRPC."),
   "max-snapshots": of("Member", "uint", 5, "Snapshot files to keep; 0 keeps all.", "--max-snapshots is deprecated in 3.6 and will be decommissioned in 3.8."),
   "max-wals": of("Member", "uint", 5, "Write-ahead log files to keep; 0 keeps all."),
-  "memory-mlock": of("Member", "boolean", false, "Lock the process's memory."),
+  "memory-mlock": of("Member", "boolean", false, "Lock the database file in memory, so that its pages are never evicted."),
   "quota-backend-bytes": of("Member", "int64", 0, "Database size quota; 0 is 2 GiB, negative is none."),
   "backend-bbolt-freelist-type": of("Member", "text", "map", "Accepted for compatibility; the storage engine has no such list.", "--backend-bbolt-freelist-type has no effect: the storage engine has no such list"),
   "backend-batch-interval": of("Member", "duration", 0, "Longest wait before a backend commit; 0 is 100ms."),
