@@ -1,9 +1,9 @@
 /**
- * Bugs and corruption: the two kinds of trouble after which a member stops rather than serve
- * doubt. Requests that fail and an environment that fails are not reported through this file.
+ * Errors for bugs and data corruption. After either, a member stops rather than serve data that may
+ * be wrong. Failed requests and environment failures are reported elsewhere.
  */
 
-/** A broken invariant: a bug in this program, or damage that reached memory. */
+/** A violated invariant, caused by a bug or by corrupt data that reached memory. */
 export class AssertionError extends Error {
   override readonly name = "AssertionError";
 }
@@ -27,15 +27,15 @@ export class CorruptionError extends Error {
 }
 
 /**
- * Throws an AssertionError unless the condition holds. Stays on in production. Where requests pass,
- * a message with values in it belongs behind `if (!condition) assert(false, ...)`: as an argument it
- * is put together each time.
+ * Throws an AssertionError if `condition` is false. Enabled in production. On hot paths, write `if
+ * (!condition) assert(false, ...)` if the message interpolates values, so that it is not built on
+ * every call.
  */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new AssertionError(message);
 }
 
-/** The end of an exhaustive switch: fails to compile while a case is missing. */
+/** Exhaustiveness check for a switch. Fails to compile if a case is missing. */
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable case ${String(value)}`);
 }

@@ -1,7 +1,7 @@
 /**
- * Arguments and script lines as strings that lose no byte. Keys and values are arbitrary bytes,
- * while command lines are handled as text: bytes that are no valid UTF-8 stand as the lone
- * surrogates U+DC80 to U+DCFF, one for each, and become bytes again on the way out.
+ * Lossless conversion between bytes and strings, for arguments and script lines. Keys and values
+ * are arbitrary bytes, but command lines are handled as strings. Each byte that is not valid UTF-8
+ * is escaped as a lone surrogate (U+DC80 to U+DCFF) and is restored on output.
  */
 
 import { bytesToUtf8, concatBytes, utf8ToBytes } from "./bytes.ts";
@@ -46,7 +46,9 @@ export function textToBytes(text: string): Uint8Array {
   return concatBytes(parts);
 }
 
-/** The char that stands for one byte: itself below 0x80, an escape above. */
+/**
+ * Returns the character for one byte: the ASCII character below 0x80, otherwise a surrogate escape.
+ */
 export function byteToText(byte: number): string {
   return String.fromCharCode(byte < 0x80 ? byte : ESCAPE_BASE + byte);
 }
@@ -66,7 +68,7 @@ export function sequenceLength(bytes: Uint8Array, offset: number): number {
   return length;
 }
 
-/** The code point of a valid sequence of that length. */
+/** Decodes the valid UTF-8 sequence of `length` bytes at `offset`. */
 export function codePoint(bytes: Uint8Array, offset: number, length: number): number {
   if (length === 1) return bytes[offset]!;
   let code = bytes[offset]! & (0xff >> (length + 1));

@@ -1,9 +1,9 @@
 /**
- * Bytes and the text forms that this project gives them. Keys are arbitrary bytes: they never
- * pass through UTF-8. A latin1 string keeps one byte in each char, so it keeps both the bytes and
- * their order, and V8 stores it compactly; only the key index uses that form.
+ * Byte array helpers and string encodings. Keys are arbitrary bytes and are never decoded as UTF-8.
+ * A latin1 string holds one byte per character, so it preserves both the bytes and their sort
+ * order, and V8 stores it compactly. Only the key index uses that representation.
  *
- * `Buffer` is used here as a fast global and appears in no signature.
+ * The `Buffer` global is used internally for speed and appears in no signature.
  */
 
 import { latin1Slice, latin1Write } from "./node-internals.ts";
@@ -13,10 +13,10 @@ export const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 const textDecoder = new TextDecoder("utf-8");
 const textEncoder = new TextEncoder();
 
-/** Up to this length a loop is faster than the call into native code; a megabyte takes it 5 ms. */
+/** Up to this length, a loop is faster than a native call. The loop takes 5 ms per megabyte. */
 const SHORT_TEXT_CHARS = 64;
 
-/** The bytes of `start..end` (end exclusive) as a latin1 string, one byte a char. */
+/** Decodes `start..end` (end exclusive) as latin1, one character per byte. */
 export function bytesToLatin1(bytes: Uint8Array, start = 0, end: number = bytes.length): string {
   return latin1Slice.call(bytes, start, end);
 }
@@ -29,7 +29,7 @@ export function latin1ToBytes(text: string): Uint8Array {
   return bytes;
 }
 
-/** UTF-8 text; malformed sequences become U+FFFD. */
+/** Decodes UTF-8. Malformed sequences become U+FFFD. */
 export function bytesToUtf8(bytes: Uint8Array): string {
   return textDecoder.decode(bytes);
 }
@@ -38,15 +38,18 @@ export function utf8ToBytes(text: string): Uint8Array {
   return textEncoder.encode(text);
 }
 
-/** Lower-case hexadecimal, two digits a byte. */
+/** Encodes as lowercase hexadecimal, two digits per byte. */
 export function bytesToHex(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("hex");
 }
 
-/** Up to this length a loop is faster than the call into native code: twice as fast at 17 bytes. */
+/** Up to this length, a loop is faster than a native call (twice as fast at 17 bytes). */
 const SHORT_BYTES = 24;
 
-/** Order of unsigned bytes: negative, zero or positive. A prefix sorts before what it begins. */
+/**
+ * Compares unsigned bytes lexicographically and returns a negative, zero or positive number. A
+ * prefix sorts first.
+ */
 export function compareBytes(a: Uint8Array, b: Uint8Array): number {
   const length = Math.min(a.length, b.length);
   if (length > SHORT_BYTES) return Buffer.compare(a, b);
@@ -61,7 +64,7 @@ export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {
   return a.length === b.length && Buffer.compare(a, b) === 0;
 }
 
-/** A fresh array that holds the parts one after the other; it shares no memory with them. */
+/** Concatenates `parts` into a new array that shares no memory with them. */
 export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (const part of parts) length += part.length;
@@ -75,11 +78,11 @@ export function concatBytes(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 /**
- * Copies all of `source` to `target[offset...]` where either is memory that threads share. `set` does
- * that ten times as slowly: one byte at a time, unless both happen to lie alike.
+ * Copies `source` to `target` at `offset`, for use when either is in shared memory. `set` is ten
+ * times slower there because it copies byte by byte unless both arrays have the same alignment.
  */
 export function copySharedBytes(source: Uint8Array, target: Uint8Array, offset: number): void {
-  // Fills with nothing are an error.
+  // fill() throws if the value is empty.
   if (source.length === 0) return;
   const { buffer, byteOffset } = target;
   Buffer.from(buffer as ArrayBuffer, byteOffset + offset, source.length).fill(source);

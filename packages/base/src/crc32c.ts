@@ -1,15 +1,21 @@
 /**
  * CRC-32C (Castagnoli, RFC 3720 appendix B.4): reflected polynomial 0x82F63B78, initial and final
- * complement. This is the portable form, eight bytes a step; `storage` hands out one with hardware
- * support behind the same type.
+ * complement. This is the portable slicing-by-8 implementation. `storage` exports a
+ * hardware-accelerated one with the same type.
  */
 
-/** The checksum of `bytes`, continued from `seed` (the checksum of what came before; 0 at first). */
+/**
+ * Returns the checksum of `bytes`, continuing from `seed` (the checksum of the preceding bytes,
+ * initially 0).
+ */
 export type Crc32c = (bytes: Uint8Array, seed?: number) => number;
 
 const POLYNOMIAL = 0x82f63b78;
 
-/** [k * 256 + b]: the effect of byte b with k zero bytes behind it. Made when it is first needed. */
+/**
+ * Lookup tables, built lazily. Entry [k * 256 + b] is the effect of byte b followed by k zero
+ * bytes.
+ */
 let madeTables: Uint32Array | null = null;
 
 function tables(): Uint32Array {
@@ -35,7 +41,7 @@ export function crc32c(bytes: Uint8Array, seed = 0): number {
   return crc32cRange(bytes, 0, bytes.length, seed);
 }
 
-/** The same over `start..end` (end exclusive) of `bytes`, without making a view. */
+/** Like `crc32c`, over `start..end` (end exclusive) of `bytes`, without allocating a view. */
 export function crc32cRange(bytes: Uint8Array, start: number, end: number, seed = 0): number {
   const t = tables();
   let crc = ~seed;
@@ -56,12 +62,16 @@ export function crc32cRange(bytes: Uint8Array, start: number, end: number, seed 
   return ~crc >>> 0;
 }
 
-/** carries[j][k * 256 + b]: what byte k of a difference, with the value b, becomes over 2^j bytes. */
+/**
+ * carries[j][k * 256 + b] is the effect of byte k of a difference, with value b, after 2^j more
+ * bytes.
+ */
 const carries: Uint32Array[] = [];
 
 /**
- * What the difference (exclusive or) of two checksums becomes when the same `length` bytes follow
- * both, whatever they are: so checksums of parts give that of the whole without a look at its bytes.
+ * Given the XOR of two checksums, returns their XOR after the same `length` bytes are appended to
+ * both inputs. The result does not depend on those bytes, so checksums of parts can be combined
+ * without reading the data.
  */
 export function carryCrc32c(difference: number, length: number): number {
   let left = difference;
@@ -81,7 +91,7 @@ function carried(carry: Uint32Array, difference: number): number {
   );
 }
 
-/** Makes the next carry: from that of half the length, taken twice. */
+/** Builds the next carry table by applying the table for half the length twice. */
 function addCarry(): void {
   const half = carries.at(-1);
   const carry = new Uint32Array(4 * 256);
@@ -89,7 +99,7 @@ function addCarry(): void {
     const value = i & 0xff;
     const lowestBit = value & -value;
     if (value !== lowestBit) {
-      // What several bits become together is the exclusive or of what each becomes.
+      // CRC is linear: the result for several bits is the XOR of the results for each bit.
       carry[i] = carry[i ^ lowestBit]! ^ carry[i - value + lowestBit]!;
       continue;
     }

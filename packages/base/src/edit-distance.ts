@@ -1,4 +1,7 @@
-/** How many characters must be changed, added or taken away to make one name of another. */
+/**
+ * Returns the Levenshtein distance: the number of substitutions, insertions and deletions that turn
+ * `a` into `b`.
+ */
 export function editDistance(a: string, b: string): number {
   let previous = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 1; i <= a.length; i++) {

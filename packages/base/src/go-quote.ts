@@ -1,6 +1,6 @@
 /**
- * Strings in Go's syntax, quoted as %q does and unquoted: in what etcd's programs print and log, in
- * transaction scripts, and in the test data of its raft.
+ * Quotes strings like Go's %q and unquotes them. This syntax appears in the output and logs of
+ * etcd's binaries, in transaction scripts, and in etcd's raft test data.
  */
 
 import { byteToText, codePoint, sequenceLength, textToBytes } from "./byte-text.ts";
@@ -17,7 +17,7 @@ const SHORT_ESCAPES: { readonly [code: number]: string } = {
   92: "\\\\",
 };
 
-/** Bytes in double quotes: printable Unicode stays, the rest becomes escapes. */
+/** Returns `bytes` in double quotes. Printable Unicode is kept and everything else is escaped. */
 export function quoteBytes(bytes: Uint8Array): string {
   let result = '"';
   for (let i = 0; i < bytes.length; ) {
@@ -33,7 +33,7 @@ export function quoteBytes(bytes: Uint8Array): string {
   return `${result}"`;
 }
 
-/** Text as in byte-text.ts, quoted the same way. */
+/** Like `quoteBytes`, for a string in the encoding of byte-text.ts. */
 export function quoteText(text: string): string {
   return quoteBytes(textToBytes(text));
 }
@@ -47,7 +47,10 @@ function quoteCodePoint(code: number): string {
   return code < 0x10000 ? `\\u${hex(code, 4)}` : `\\U${hex(code, 8)}`;
 }
 
-/** The pattern is no constant: its classes would cost every start a millisecond. */
+/**
+ * The regex is not a module constant because its Unicode classes would add a millisecond to
+ * startup.
+ */
 function isPrintable(character: string): boolean {
   return /^[\p{L}\p{M}\p{N}\p{P}\p{S}]$/u.test(character);
 }
@@ -56,7 +59,10 @@ function hex(value: number, digits: number): string {
   return value.toString(16).padStart(digits, "0");
 }
 
-/** Where a quoted string that starts at `offset` ends (exclusive); -1 if it does not. */
+/**
+ * Returns the end offset (exclusive) of the quoted string at `offset`, or -1 if there is no
+ * complete one.
+ */
 export function quotedEnd(text: string, offset: number): number {
   const quote = text[offset];
   if (quote === "`") return text.indexOf("`", offset + 1) + 1 || -1;
@@ -81,8 +87,8 @@ const SIMPLE_ESCAPES: { readonly [letter: string]: string } = {
 };
 
 /**
- * The text of a string in double or back quotes, bytes beyond ASCII that escapes name as in
- * byte-text.ts; null if Go would refuse it.
+ * Unquotes a double-quoted or backquoted string. Escaped non-ASCII bytes are represented as in
+ * byte-text.ts. Returns null if Go would reject the string.
  */
 export function unquote(quoted: string): string | null {
   if (quoted.length < 2 || quoted[0] !== quoted[quoted.length - 1]) return null;

@@ -1,16 +1,16 @@
 /**
- * Numbers, booleans and durations as Go reads and writes them, with its error texts: users' flags
- * and scripts contain such values, and other people's programs read such output.
+ * Parses and formats numbers, booleans and durations as Go does, with Go's error messages. Users'
+ * flags and scripts contain such values, and third-party tools parse such output.
  */
 
 import { quoteText } from "./go-quote.ts";
 
-/** A text that does not parse as a value of its kind; the message is Go's, or etcd's. */
+/** A string could not be parsed as the expected type. The message matches Go's or etcd's. */
 export class ValueError extends Error {
   override readonly name: string = "ValueError";
 }
 
-/** A number that is well formed, but does not fit. */
+/** A number is well formed but out of range. */
 export class RangeValueError extends ValueError {
   override readonly name = "RangeValueError";
 }
@@ -20,7 +20,10 @@ const INT64_MIN = -(2n ** 63n);
 const UINT64_MAX = 2n ** 64n - 1n;
 const MAX_DIGITS = 128;
 
-/** @param base - 10, 16, or 0: by the prefix (0x, 0b, 0o, 0), with underscores between digits. */
+/**
+ * @param base - 10, 16, or 0 to infer the base from the prefix (0x, 0b, 0o, 0) and allow
+ *   underscores between digits.
+ */
 export function parseInt64(text: string, base: 0 | 10 | 16): bigint {
   const sign = /^[+-]/.exec(text)?.[0] ?? "";
   const magnitude = parseDigits(text.slice(sign.length), base);
@@ -50,7 +53,7 @@ function rangeError(functionName: string, text: string): RangeValueError {
   );
 }
 
-/** Null when the text is no unsigned number of that base. */
+/** Returns null if `text` is not an unsigned number in that base. */
 function parseDigits(text: string, base: 0 | 10 | 16): bigint | null {
   if (base === 10) return /^[0-9]+$/.test(text) ? toBigInt("", text) : null;
   if (base === 16) return /^[0-9a-fA-F]+$/.test(text) ? toBigInt("0x", text) : null;
@@ -62,12 +65,15 @@ function parseDigits(text: string, base: 0 | 10 | 16): bigint | null {
   const { hex, binary, octal, decimal } = match.groups!;
   const prefix = hex ? "0x" : binary ? "0b" : octal ? "0o" : "";
   const digits = (hex ?? binary ?? octal ?? decimal!).replaceAll("_", "");
-  // A leading zero makes the number octal, so a decimal one here is a single zero or has none.
+  // A leading zero means octal, so a decimal number is either "0" or has no leading zero.
   if (decimal !== undefined && digits.length > 1 && digits.startsWith("0")) return null;
   return toBigInt(prefix, digits);
 }
 
-/** Beyond MAX_DIGITS any number that is out of range: a BigInt of megabytes would take minutes. */
+/**
+ * Returns an out-of-range value for more than MAX_DIGITS digits, because parsing megabytes into a
+ * BigInt would take minutes.
+ */
 function toBigInt(prefix: string, digits: string): bigint {
   return digits.length > MAX_DIGITS ? UINT64_MAX + 1n : BigInt(prefix + digits);
 }
@@ -94,7 +100,7 @@ const UNIT_NS: { readonly [unit: string]: bigint } = {
   h: 3_600_000_000_000n,
 };
 
-/** Nanoseconds of a duration such as `1h30m` or `1.5s`. */
+/** Parses a duration such as `1h30m` or `1.5s` into nanoseconds. */
 export function parseDuration(text: string): bigint {
   const invalid = () => new ValueError(`time: invalid duration ${quoteText(text)}`);
   const sign = /^[+-]/.exec(text)?.[0] ?? "";
@@ -140,7 +146,7 @@ export function formatDuration(durationNs: bigint): string {
   return sign + seconds;
 }
 
-/** The quotient by 10^places with no trailing zeros. */
+/** Formats `value` / 10^`places` without trailing zeros. */
 function decimal(value: bigint, places: number): string {
   const scale = 10n ** BigInt(places);
   const fraction = (value % scale).toString().padStart(places, "0").replace(/0+$/, "");

@@ -1,4 +1,4 @@
-/** Layer 0: what every package may lean on. Imports nothing. */
+/** Layer 0: utilities that any package may depend on. Has no dependencies. */
 export { AssertionError, assert, CorruptionError, unreachable } from "./assert.ts";
 export { bytesToText, byteToText, sequenceLength, textToBytes } from "./byte-text.ts";
 export {

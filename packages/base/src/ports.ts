@@ -1,11 +1,14 @@
 /**
- * The doors through which time and chance reach the code above. Pure packages see only these, so
- * that a whole cluster can run in one thread on simulated time from one seed.
+ * Interfaces for time and randomness. Pure packages use only these, so that a whole cluster can run
+ * in one thread on simulated time from one seed.
  */
 
-/** Two clocks that are never mixed: elapsed time is always monotonic. */
+/**
+ * A monotonic clock and a wall clock. Never mix them: always measure elapsed time with the
+ * monotonic clock.
+ */
 export interface Clock {
-  /** Milliseconds since an arbitrary start, with fractions; never goes back. */
+  /** Fractional milliseconds since an arbitrary origin. Never decreases. */
   monotonicMs(): number;
   /** Milliseconds since the Unix epoch; may jump. */
   wallMs(): number;
@@ -17,11 +20,11 @@ export interface TimerHandle {
 
 export interface Timers {
   /**
-   * Calls back once, not before `delayMs` have passed, however many those are. The callback must
-   * not throw.
+   * Calls `callback` once, after at least `delayMs`. The delay has no upper limit. The callback
+   * must not throw.
    */
   after(delayMs: number, callback: () => void): TimerHandle;
-  /** Calls back once after the input that is ready now has been handled. */
+  /** Calls `callback` once, after pending I/O has been handled. */
   soon(callback: () => void): TimerHandle;
 }
 

@@ -1,6 +1,6 @@
 /**
- * A small, fast generator with 128 bits of state (sfc32 by Chris Doty-Humphrey, public domain),
- * in 32-bit integer arithmetic, so that a seed gives the same sequence on every machine.
+ * A small, fast PRNG with 128 bits of state (sfc32 by Chris Doty-Humphrey, public domain). It uses
+ * 32-bit integer arithmetic, so a seed produces the same sequence on every platform.
  */
 
 import { assert } from "./assert.ts";
@@ -46,7 +46,7 @@ export class SeededRandom implements Random {
     return this.below(denominator) < numerator;
   }
 
-  /** One element; the list must not be empty. */
+  /** Returns a random element. The list must not be empty. */
   pick<T>(list: readonly T[]): T {
     return list[this.below(list.length)] as T;
   }

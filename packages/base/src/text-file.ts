@@ -1,6 +1,6 @@
 /**
- * Text as people and their programs save it: UTF-8 with or without a byte order mark, UTF-16 as
- * Windows writes it, line ends of every system. Whatever is read as text comes through here.
+ * Decodes text files: UTF-8 with or without a byte order mark, UTF-16 as written on Windows, and
+ * any line ending. All text input goes through this module.
  */
 
 import { ValueError } from "./go-values.ts";
@@ -10,21 +10,21 @@ export type TextEncodingName = "utf-8" | "utf-16le" | "utf-16be";
 const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
-/** What the first bytes of a text say of its encoding. */
+/** Detects the encoding from the first bytes. */
 export function encodingOf(bytes: Uint8Array): TextEncodingName {
   const [first, second] = bytes;
   if (first === 0xff && second === 0xfe) return "utf-16le";
   if (first === 0xfe && second === 0xff) return "utf-16be";
   if (bytes.length < 2 || first === undefined) return "utf-8";
-  // Without a mark: text begins with a plain character, and no text holds a zero byte.
+  // No BOM. Assume that the text starts with an ASCII character and contains no NUL.
   if (first !== 0 && second === 0) return "utf-16le";
   return first === 0 && second !== 0 ? "utf-16be" : "utf-8";
 }
 
 /**
- * The text of a whole file, with `\n` at its line ends and without a byte order mark.
+ * Decodes a whole file, normalizes line endings to `\n` and strips the byte order mark.
  *
- * @throws ValueError with the line of the first byte that is no text
+ * @throws ValueError with the line number of the first invalid byte
  */
 export function decodeTextFile(bytes: Uint8Array): string {
   const encoding = encodingOf(bytes);
@@ -55,8 +55,8 @@ function lineOfBadByte(bytes: Uint8Array): number {
 }
 
 /**
- * Lines of a text that comes in chunks. Bytes that are no text are kept: what the lines hold may be
- * keys and values. Where a whole input has no line feed, carriage returns end its lines.
+ * Splits chunked input into lines. Invalid UTF-8 is preserved, because lines may contain keys and
+ * values. If the whole input has no line feed, lines are split at carriage returns.
  */
 export class LineReader {
   readonly #lines: Uint8Array[] = [];
@@ -72,12 +72,12 @@ export class LineReader {
       return;
     }
     this.#rest = joined(this.#rest, chunk);
-    // A mark may be cut in two; other text is not held back.
+    // A BOM may be split across chunks. Other input is processed immediately.
     if (this.#rest.length < 3 && isPartOfMark(this.#rest)) return;
     this.#begin();
   }
 
-  /** The input has ended. */
+  /** Signals the end of the input. */
   end(): void {
     if (!this.#hasBegun) this.#begin();
     const rest = this.#rest;
@@ -89,7 +89,7 @@ export class LineReader {
     this.#rest = new Uint8Array(0);
   }
 
-  /** The next line without its end; null when it has not come yet. */
+  /** Returns the next line without its terminator, or null if none is available yet. */
   next(): Uint8Array | null {
     return this.#lines.shift() ?? null;
   }

@@ -1,17 +1,20 @@
 /**
- * What plain timers get wrong over long times: waits beyond a timer's range, and deadlines of a
- * process that itself stood still.
+ * Timer helpers for two cases that plain timers get wrong: delays beyond the timer range, and
+ * timeouts in a process that was suspended.
  */
 
 import type { TimerHandle, Timers } from "./ports.ts";
 
 /**
- * The range of the machine's own timers, about 24.8 days. One that is asked to wait for longer
- * fires at once.
+ * The maximum delay of native timers, about 24.8 days. A timer with a longer delay fires
+ * immediately.
  */
 const MAX_DELAY_MS = 2 ** 31 - 1;
 
-/** Makes timers for any delay, Infinity included, of timers that have the machine's range. */
+/**
+ * Wraps timers that are limited to the native range so that they support any delay, including
+ * Infinity.
+ */
 export function unboundedTimers(timers: Timers): Timers {
   return {
     after(delayMs, callback) {
@@ -30,19 +33,21 @@ export function unboundedTimers(timers: Timers): Timers {
   };
 }
 
-/** Parts of a wait; in each of them the process must have had a turn to read its input. */
+/**
+ * Number of intervals that a timeout is split into. The event loop can poll for I/O in each one.
+ */
 const TURNS = 20;
 
 /**
- * A deadline on an answer from outside the process (a disk, another thread). Only time counts in
- * which the process could have heard it: one that is stopped, or whose machine sleeps or is moved,
- * goes on with the rest of its wait, and a busy one gets `TURNS` turns in any case.
+ * A timeout for I/O or a worker thread that excludes time during which the process was suspended.
+ * After the process is stopped, or its host sleeps or is migrated, the remaining wait resumes. A
+ * busy process always gets `TURNS` event-loop iterations.
  */
 export function afterAttentive(timers: Timers, delayMs: number, callback: () => void): TimerHandle {
   let turnsLeft = TURNS;
   let current: TimerHandle;
   const wait = (): void => {
-    // What has come in during the last part is heard before the verdict.
+    // Handle I/O that arrived during the last interval before timing out.
     if (turnsLeft-- > 0) current = timers.after(delayMs / TURNS, wait);
     else current = timers.soon(callback);
   };

@@ -1,9 +1,12 @@
 /**
- * Texts for a log without the passwords of the URLs in them. A URL that nothing could read is the
- * likeliest to be logged, so this goes by signs and not by syntax, and rather hides too much.
+ * Redacts URL passwords in log messages. Malformed URLs are the most likely to be logged, so this
+ * uses a heuristic instead of a parser and errs on the side of redacting too much.
  */
 
-/** From the colon behind a name, which may be a mail address, to the last at sign before the next URL. */
+/**
+ * Matches from the colon after the user name, which may be an email address, to the last at sign
+ * before the next URL.
+ */
 const passwords = /(\/\/[^/?#:]*):(?:(?!:\/\/).)*@/gs;
 
 /** `http://joe:secret@host` becomes `http://joe:***@host`. */

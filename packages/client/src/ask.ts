@@ -1,4 +1,4 @@
-/** Asking a member, with an eye on whether it answers. */
+/** Sends requests to a member and tracks whether the member responds. */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import { GrpcStatus } from "@kvorum/proto";
@@ -8,7 +8,7 @@ import { MAX_READ_PATIENCE_MS, READ_PATIENCE_FRACTION, REFUSED_READ_PAUSE_MS } f
 
 export type Send = (channel: Channel) => Promise<Uint8Array>;
 
-/** Tells the pool whether there was an answer in time. */
+/** Sends a request and reports to the pool whether the member responded in time. */
 export async function ask(pool: EndpointPool, channel: Channel, send: Send): Promise<Uint8Array> {
   const since = pool.mark(channel);
   try {
@@ -30,9 +30,10 @@ interface ChoiceOptions {
 }
 
 /**
- * For reads: asks another member as well when nothing comes from the first one, and the first answer
- * counts. So a dead member holds up no read for long, and a slow answer is not lost: a refusal by the
- * other one ends the call only when the first one has failed too.
+ * Sends a hedged read: if nothing arrives from the first member, the read also goes to another one,
+ * and the first response wins. A dead member therefore cannot delay a read for long, and a slow
+ * response is not lost. An error from the second member fails the call only if the first has failed
+ * too.
  */
 export function askWithChoice(
   pool: EndpointPool,

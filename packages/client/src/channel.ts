@@ -1,6 +1,6 @@
 /**
- * The port through which calls leave: one connection to one endpoint. `@kvorum/http2`'s
- * GrpcChannel stands behind it (grpc-connector.ts); tests put a scripted one there.
+ * The transport interface for calls: one connection to one endpoint. It is implemented on
+ * `@kvorum/http2`'s GrpcChannel (grpc-connector.ts); tests use a scripted implementation.
  */
 
 import type { Endpoint } from "./endpoint.ts";
@@ -8,8 +8,9 @@ import type { Endpoint } from "./endpoint.ts";
 export type CallMetadata = readonly (readonly [name: string, value: string])[];
 
 /**
- * What a channel rejects with: a gRPC status and its message. `isSent` is false when the request
- * certainly never reached the server's application, so that even a write may be sent again.
+ * The error that a channel rejects with: a gRPC status and its message. `isSent` is false if the
+ * request definitely never reached the server application, in which case even a write can be
+ * retried.
  */
 export class CallFailure extends Error {
   override readonly name = "CallFailure";
@@ -23,21 +24,21 @@ export class CallFailure extends Error {
   }
 }
 
-/** Each message that iteration yields belongs to whoever iterates. */
+/** A call's message stream. The consumer owns each message that iteration yields. */
 export interface ChannelStream extends AsyncIterable<Uint8Array> {
-  /** Queues one message. After the end of the stream it does nothing. */
+  /** Queues one message. Does nothing after the stream has closed. */
   send(message: Uint8Array): void;
   halfClose(): void;
-  /** Ends the call at once; iteration then throws. */
+  /** Cancels the call immediately; iteration then throws. */
   cancel(): void;
 }
 
 export interface Channel {
-  /** Such as `127.0.0.1:53090`, for messages; "" when unknown. */
+  /** The local address for use in messages, such as `127.0.0.1:53090`; "" if unknown. */
   readonly localAddress: string;
   /** False once the connection cannot take new calls. */
   readonly isOpen: boolean;
-  /** Grows whenever bytes come over the connection, whatever they are. */
+  /** A counter that increases whenever any bytes are received on the connection. */
   readonly receivedCount: number;
   /** @throws CallFailure */
   unary(
@@ -45,12 +46,14 @@ export interface Channel {
     request: Uint8Array,
     options: { metadata: CallMetadata; timeoutMs: number | null; signal: AbortSignal | null },
   ): Promise<Uint8Array>;
-  /** Iteration throws CallFailure when the call ends with another status than OK. */
+  /**
+   * Opens a stream. Iteration throws CallFailure if the call finishes with a status other than OK.
+   */
   stream(
     path: string,
     options: { metadata: CallMetadata; timeoutMs: number | null },
   ): ChannelStream;
-  /** Fulfils once the connection is gone, whoever closed it; never rejects. */
+  /** Resolves when either side has closed the connection; never rejects. */
   readonly closed: Promise<void>;
   close(): void;
 }

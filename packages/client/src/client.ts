@@ -1,15 +1,16 @@
 /**
- * One client of a cluster: calls with deadlines over whatever endpoint is connected.
+ * A cluster client that makes calls with deadlines over any connected endpoint.
  *
- * - A call waits for a connection as long as its deadline allows, without one forever.
- * - Reads are repeated while servers answer Unavailable. A write is repeated only if it certainly
- *   never reached a server, so that no call is applied twice behind the caller's back.
- * - Where a member keeps silent on an open connection, reads ask another one as well, and new calls go
- *   to the others for a while.
- * - With a name and password the client logs in before its first call and again when a server
- *   forgets the token; with a token it sends that.
+ * - A call waits for a connection until its deadline, or indefinitely if it has none.
+ * - Reads are retried while servers return Unavailable. A write is retried only if it definitely
+ *   never reached a server, so that no call is applied twice without the caller's knowledge.
+ * - If a member is unresponsive on an open connection, reads are also sent to another member, and
+ *   new calls go to the other members for a while.
+ * - Given a name and password, the client logs in before its first call and again when a server no
+ *   longer recognizes the token. Given a token, it sends that token.
  *
- * Not here: sessions, locks, elections, caching of leaders. docs/spec/api.md 10.4 and 12.1.
+ * Sessions, locks, elections and leader caching are not handled here. See docs/spec/api.md 10.4 and
+ * 12.1.
  */
 
 import type { Clock, Random, Timers } from "@kvorum/base";
@@ -41,7 +42,7 @@ import { type GivenUp, LAST_DEADLINE, SharedLogin } from "./shared-login.ts";
 import { allowManyListeners } from "./shared-signal.ts";
 import { systemClock, systemRandom, systemTimers } from "./system-ports.ts";
 
-/** The release of the API that this client speaks, as servers count it. */
+/** The API version that this client implements, in the servers' numbering. */
 const CLIENT_API_VERSION = "3.7";
 
 export type Credentials =
@@ -65,7 +66,7 @@ export interface ClientOptions {
   readonly endpoints: readonly string[];
   readonly connect: Connect;
   readonly credentials?: Credentials | null;
-  /** Deadline of calls that bring none of their own; null waits forever. Default null. */
+  /** Timeout for calls that do not specify one; null waits forever. Defaults to null. */
   readonly callTimeoutMs?: number | null;
   readonly maxRequestBytes?: number;
   readonly onFailedAttempt?: (failed: FailedAttempt) => void;
@@ -78,23 +79,23 @@ export interface ClientOptions {
 }
 
 export interface CallOptions {
-  /** From now to the answer, connecting included; null: no deadline. */
+  /** Time allowed until the response arrives, including connecting; null means no deadline. */
   readonly timeoutMs?: number | null;
-  /** Ends the call or the stream, at whatever point it is. */
+  /** Cancels the call or stream at any stage. */
   readonly signal?: AbortSignal;
-  /** Fail at once, or end the stream, when the member knows no leader. */
+  /** Fails the call immediately, or closes the stream, if the member has no leader. */
   readonly requireLeader?: boolean;
-  /** The token of the one for whom this is called, in the place of the client's own. */
+  /** The token of the user on whose behalf the call is made. Overrides the client's token. */
   readonly token?: string;
 }
 
 interface AttemptOptions extends CallOptions {
-  /** Bounds the wait for the answer of each attempt. */
+  /** Timeout for the response to each attempt. */
   readonly answerTimeoutMs?: number;
 }
 
 export interface StreamOptions extends CallOptions {
-  /** Bounds only the wait for a connection, where `timeoutMs` bounds the whole stream. */
+  /** Limits only the wait for a connection, whereas `timeoutMs` limits the whole stream. */
   readonly connectTimeoutMs?: number | null;
   /** The caller reopens the stream after Unavailable, so it may be moved off an unresponsive member. */
   readonly isResumable?: boolean;
@@ -108,7 +109,7 @@ export interface ClientStream<Request, Response> extends AsyncIterable<Response>
 
 export interface MemberStream<Request, Response> extends ClientStream<Request, Response> {
   /**
-   * One call to the member that serves the stream, over the same connection. Never repeated.
+   * Makes one call to the member that serves the stream, over the same connection. Never retried.
    *
    * @throws ClientError
    */
@@ -120,9 +121,9 @@ export interface MemberStream<Request, Response> extends ClientStream<Request, R
 }
 
 export class Client {
-  /** Deadline of calls that bring none of their own. */
+  /** Timeout for calls that do not specify one. */
   readonly callTimeoutMs: number | null;
-  /** What this client goes by: for what waits between calls. */
+  /** The client's clock and timers, for code that waits between calls. */
   readonly clock: Clock;
   readonly timers: Timers;
   #endpoints: readonly Endpoint[];
@@ -136,7 +137,7 @@ export class Client {
   #token: string | null;
 
   /**
-   * Connects nowhere yet.
+   * Creates the client without connecting.
    *
    * @throws ClientError NoEndpoints; EndpointError
    */
@@ -176,28 +177,28 @@ export class Client {
     });
   }
 
-  /** As given, in order. */
+  /** The configured endpoints, in order. */
   get endpoints(): readonly Endpoint[] {
     return this.#endpoints;
   }
 
   /**
-   * Calls go to these endpoints from now on. What is open on one that is no longer among them goes
-   * on for a while.
+   * Replaces the endpoints used for new calls. Calls in flight on a removed endpoint continue for a
+   * grace period.
    *
-   * @throws EndpointError; nothing has changed then.
+   * @throws EndpointError, in which case the endpoints are unchanged.
    */
   setEndpoints(endpoints: readonly string[]): void {
     this.#endpoints = endpoints.map(parseEndpoint);
     this.#pool.replace(this.#endpoints);
   }
 
-  /** Aborted by close(): for what waits between calls. */
+  /** A signal that close() aborts, for code that waits between calls. */
   get closing(): AbortSignal {
     return this.#closing.signal;
   }
 
-  /** Ends every connection and call. */
+  /** Closes all connections and cancels all calls. */
   close(): void {
     this.#closing.abort();
     this.#pool.close();
@@ -208,8 +209,8 @@ export class Client {
   }
 
   /**
-   * Sends one request and returns its answer. Bytes in the answer are views of one buffer that
-   * belongs to the caller.
+   * Sends one request and returns its response. Byte fields in the response are views of a single
+   * buffer that the caller owns.
    *
    * @throws ClientError
    */
@@ -225,8 +226,8 @@ export class Client {
   }
 
   /**
-   * Opens a stream on one endpoint. It is not opened again when it breaks: iteration throws a
-   * ClientError then.
+   * Opens a stream on one endpoint. A broken stream is not reopened; iteration throws a
+   * ClientError.
    *
    * @throws ClientError
    */
@@ -271,9 +272,9 @@ export class Client {
   }
 
   /**
-   * Gets a token for the name and password; does nothing without them or with a fresh token.
-   * A server without authentication is no error. Calls do this themselves: this is for callers
-   * that want to know at once whether the password is right.
+   * Obtains a token for the name and password. Does nothing if there are none or the token is
+   * fresh. It is not an error if the server has authentication disabled. Calls log in
+   * automatically; use this method to verify the password up front.
    *
    * @throws ClientError
    */
@@ -282,7 +283,7 @@ export class Client {
   }
 
   /**
-   * Waits until an endpoint is connected: for callers that would otherwise wait without a word.
+   * Waits until an endpoint is connected, for callers that would otherwise block silently.
    *
    * @throws ClientError
    */
@@ -290,7 +291,7 @@ export class Client {
     await this.#pick(this.#deadline(options), options.signal);
   }
 
-  /** Drops the token, so that the next call logs in. True when that can help. */
+  /** Drops the token so that the next call logs in. Returns true if logging in again can help. */
   forgetToken(): boolean {
     if (this.#credentials?.kind !== "password") return false;
     this.#token = null;
@@ -298,8 +299,8 @@ export class Client {
   }
 
   /**
-   * Whether a stream that was refused with this error is worth opening again: the token was
-   * forgotten or users and roles have changed. The token is then asked for anew.
+   * Whether a stream that was rejected with this error is worth reopening, because the token is no
+   * longer valid or users and roles have changed. If so, the next call requests a new token.
    */
   renewsIdentity(error: unknown): boolean {
     if (!(error instanceof ClientError)) return false;
@@ -307,7 +308,9 @@ export class Client {
     return error.code === "InvalidAuthToken" && this.forgetToken();
   }
 
-  /** The server finds out for each call who it is from, as it does by a certificate. */
+  /**
+   * Whether the server identifies the caller on each call, as it does from a client certificate.
+   */
   get #hasNamedCaller(): boolean {
     return this.#credentials === null;
   }
@@ -324,7 +327,7 @@ export class Client {
     if (givenUp !== null) throw this.#unsentError(givenUp);
   }
 
-  /** Goes on until the server has decided or nobody waits for the login any more. */
+  /** Retries until the server accepts or rejects the login, or no caller is waiting for it. */
   async #authenticate(signal: AbortSignal): Promise<void> {
     const credentials = this.#credentials;
     if (credentials?.kind !== "password") return;
@@ -341,7 +344,7 @@ export class Client {
           this.#token = "";
           return;
         }
-        // A member that does not answer: the next one may.
+        // If this member timed out, the next one may respond.
         if (signal.aborted || error.status !== GrpcStatus.DeadlineExceeded) throw error;
         await pause(READ_RETRY_PAUSE_MS, signal, this.timers);
       }
@@ -391,8 +394,8 @@ export class Client {
       ) {
         throw error;
       }
-      // Users or roles changed while the call was on its way, and nothing happened. A signed token
-      // stays outdated; for anybody else the next attempt counts as new.
+      // Users or roles changed while the call was in flight, and it had no effect. A signed token
+      // stays stale; other callers are authenticated again on the next attempt.
       if (error.code === "AuthOldRevision" && changesCount < MAX_AUTH_CHANGES_PER_CALL) {
         changesCount++;
         if (this.#hasNamedCaller || changesCount % 2 === 1) continue;
@@ -407,7 +410,7 @@ export class Client {
         continue;
       }
       if (error.status !== GrpcStatus.Unavailable || attempt + 1 >= MAX_READ_ATTEMPTS) throw error;
-      // etcd 3.4 calls a learner's refusal Unavailable as well; only another endpoint can help.
+      // etcd 3.4 also reports a learner's rejection as Unavailable; only another endpoint can help.
       learnersCount = error.code === "NotSupportedForLearner" ? learnersCount + 1 : 0;
       if (learnersCount === this.endpoints.length) throw error;
       if (method.kind === "write" && error.outcome !== "did not happen") throw error;
@@ -430,7 +433,7 @@ export class Client {
     throw closedError(false);
   }
 
-  /** For a call that ended before it had a connection. */
+  /** Creates the error for a call that failed before it had a connection. */
   #unsentError(why: GivenUp): ClientError {
     const cause = this.#pool.connectionError();
     if (why === "canceled") return canceledError(false, cause);
@@ -502,7 +505,7 @@ export class Client {
       isSent: failure.isSent,
       cause: isNetworkFailure ? connectionError("the call failed on", endpoint, failure) : failure,
     });
-    // The connections end with the client, in words of their own.
+    // Closing the client closes its connections, which report their own error messages.
     const isClosed = this.#closing.signal.aborted && error.code === "Other";
     return isClosed ? closedError(failure.isSent) : error;
   }
@@ -613,7 +616,10 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
   }
 }
 
-/** A shared login also ends by a signal when it was a deadline that its last caller gave up for. */
+/**
+ * Classifies an abort. A shared login is also aborted by signal when its last caller's deadline
+ * expires.
+ */
 function endReason(signal: AbortSignal | undefined): GivenUp {
   return signal?.reason === LAST_DEADLINE ? "deadline" : "canceled";
 }

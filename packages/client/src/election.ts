@@ -1,6 +1,6 @@
 /**
- * Elections: candidates queue under a name, the oldest one leads until it resigns or loses its
- * lease. Observers see every leader and every new proposal of it.
+ * Leader election. Candidates queue under a name, and the oldest leads until it resigns or loses
+ * its lease. Observers see every leader and each new value that it proclaims.
  */
 
 import * as recipes from "@kvorum/recipes";
@@ -12,9 +12,9 @@ export type { ObservedLeader } from "@kvorum/recipes";
 
 export interface Leadership {
   readonly key: Uint8Array;
-  /** Create revision of the key: tells this leadership from every other. */
+  /** The create revision of the key, which uniquely identifies this leadership. */
   readonly revision: number;
-  /** Ends the leadership; does nothing if it ended already. */
+  /** Gives up leadership; does nothing if it is no longer held. */
   resign(options?: { timeoutMs?: number }): Promise<void>;
 }
 
@@ -43,8 +43,8 @@ export async function campaign(
 }
 
 /**
- * The current leader, then every change of leader or proposal. Returns when the watch ends; leave
- * the loop to stop.
+ * Yields the current leader, then every change of leader or value. Returns when the watch closes;
+ * break out of the loop to stop.
  *
  * @throws ClientError
  */

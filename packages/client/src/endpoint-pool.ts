@@ -1,11 +1,15 @@
 /**
- * The connections of one client: at most one to each endpoint that takes calls, taken in turn. Whoever
- * asks for a channel has all opened that are missing, with growing pauses where that fails, so that no
- * member is left out for long after its restart. One that takes no new calls any more, as after a
- * graceful GOAWAY, is replaced so too and lives on for its streams. A caller waits until any endpoint is
- * connected; its deadline or signal ends the wait. Nothing is attempted while nobody asks, so an idle
- * client with a dead server costs nothing. A member that does not answer on an open connection has its
- * turn only where there is no other, until it answers or some time is over.
+ * A client's connection pool: at most one connection per endpoint accepts calls, and they are used
+ * round-robin.
+ *
+ * Each request for a channel opens all missing connections, with exponential backoff on failure, so
+ * that a restarted member is soon used again. A connection that no longer accepts calls, for
+ * example after a graceful GOAWAY, is replaced in the same way and stays open for its streams. A
+ * caller waits until any endpoint is connected, its deadline expires or its signal is aborted.
+ *
+ * Connections are only attempted on demand, so an idle client with a dead server costs nothing. A
+ * member that is unresponsive on an open connection is used only as a last resort, until it
+ * responds or a timeout expires.
  */
 
 import type { Clock, Random, TimerHandle, Timers } from "@kvorum/base";
@@ -27,7 +31,7 @@ import {
   SILENT_MEMBER_MS,
 } from "./limits.ts";
 
-/** Why no channel was handed out. */
+/** The reason why pick() returned no channel. */
 export type PickFailure = "deadline" | "canceled" | "closed";
 
 export interface PickedChannel {
@@ -35,7 +39,7 @@ export interface PickedChannel {
   readonly endpoint: Endpoint;
 }
 
-/** How a connection stood, to tell later whether anything has come over it since. */
+/** A snapshot of a connection, used to check later whether it has received anything since. */
 export interface Mark {
   readonly channel: Channel;
   readonly atMs: number;
@@ -58,15 +62,15 @@ export interface ConnectionChange {
 interface Slot {
   readonly endpoint: Endpoint;
   state: "idle" | "connecting" | "ready" | "pausing";
-  /** The one that takes new calls. */
+  /** The channel that accepts new calls. */
   channel: Channel | null;
-  /** All that have not ended: the one above, and those that only finish their streams. */
+  /** All channels not yet closed: `channel` and any that are only draining their streams. */
   readonly channels: Set<Channel>;
   failures: number;
   /** The latest state of the connection; null until the first attempt has finished. */
   health: ConnectionChange | null;
   timer: TimerHandle | null;
-  /** No longer among the endpoints. */
+  /** Whether the endpoint has been removed from the pool. */
   isRetired: boolean;
 }
 
@@ -99,7 +103,7 @@ const JITTER_STEPS = 1 << 16;
 
 export class EndpointPool {
   #slots: Slot[];
-  /** No longer among the endpoints, but not closed yet. */
+  /** Slots whose endpoints were removed but whose connections are not closed yet. */
   readonly #retired = new Set<Slot>();
   readonly #connect: Connect;
   readonly #clock: Clock;
@@ -107,11 +111,11 @@ export class EndpointPool {
   readonly #random: Random;
   readonly #onChange: ((change: ConnectionChange) => void) | undefined;
   readonly #waiters = new Set<Waiter>();
-  /** Channels that did not answer in time, and until when that counts. */
+  /** Channels that timed out, mapped to the time until which they are treated as unresponsive. */
   readonly #silent = new Map<Channel, number>();
   #next = 0;
   #isClosed = false;
-  /** The latest connection failure, as gRPC words it; "" before the first. */
+  /** The latest connection failure, in gRPC's wording; "" before the first. */
   lastFailure = "";
 
   constructor(options: {
@@ -147,7 +151,10 @@ export class EndpointPool {
     );
   }
 
-  /** Keeps the connections to endpoints that stay; those of the others end after a while. */
+  /**
+   * Replaces the endpoints. Connections to remaining ones are kept; the others close after a grace
+   * period.
+   */
   replace(endpoints: readonly Endpoint[]): void {
     const before = this.#slots;
     this.#slots = endpoints.map(
@@ -168,7 +175,10 @@ export class EndpointPool {
     if (this.#waiters.size > 0) this.#openMissing();
   }
 
-  /** A connected channel, the next in turn. Settles with a PickFailure instead of rejecting. */
+  /**
+   * Returns the next connected channel in round-robin order. Resolves with a PickFailure instead of
+   * rejecting.
+   */
   pick(options: {
     timeoutMs: number | null;
     signal: AbortSignal | null;
@@ -201,7 +211,9 @@ export class EndpointPool {
     });
   }
 
-  /** The next in turn of the others that answer, if one is connected; else they are being connected. */
+  /**
+   * Returns the next responsive channel other than `than`, or null. Also opens missing connections.
+   */
   takeOther(than: Channel): PickedChannel | null {
     if (this.#isClosed) return null;
     this.#openMissing();
@@ -214,8 +226,9 @@ export class EndpointPool {
   }
 
   /**
-   * To be told of a call that got no answer in time. It counts only where nothing at all has come since
-   * the mark, and for long enough: a slow member is not a silent one.
+   * Records that a call timed out. The member is marked unresponsive only if nothing has been
+   * received since the mark and enough time has passed, so that a member that is merely slow is not
+   * affected.
    */
   keepsSilent({ channel, atMs, receivedCount }: Mark): void {
     if (this.#isClosed || !channel.isOpen || channel.receivedCount !== receivedCount) return;
@@ -229,14 +242,14 @@ export class EndpointPool {
     this.#openMissing();
   }
 
-  /** To be told of each answer. */
+  /** Records a response. Must be called for each one. */
   answers(channel: Channel): void {
     if (!this.#silent.delete(channel)) return;
     const slot = this.#slots.find((one) => one.channel === channel);
     if (slot !== undefined) this.#setHealth(slot, "connected", null);
   }
 
-  /** Ends all connections; waiting callers get "closed". */
+  /** Closes all connections; waiting callers get "closed". */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;

@@ -15,9 +15,9 @@ export class EndpointError extends Error {
 }
 
 export interface Endpoint {
-  /** As it was given, blanks around it removed. */
+  /** The endpoint as configured, with surrounding whitespace removed. */
   readonly text: string;
-  /** What the scheme says about TLS; "unsaid" without a scheme. */
+  /** Whether the scheme implies TLS; "unsaid" if there is no scheme. */
   readonly security: "plain" | "tls" | "unsaid";
   readonly address:
     | { readonly kind: "tcp"; readonly host: string; readonly port: number }
@@ -31,7 +31,7 @@ const SCHEMES: { readonly [scheme: string]: { unix: boolean; tls: boolean } } = 
   unixs: { unix: true, tls: true },
 };
 
-/** Where the endpoint is, without its scheme. */
+/** Formats the endpoint's address without its scheme. */
 export function addressText({ address }: Endpoint): string {
   if (address.kind === "unix") return address.path;
   const { host, port } = address;
@@ -49,7 +49,7 @@ export function parseEndpoint(text: string): Endpoint {
   const trimmed = text.trim();
   const match = /^([A-Za-z][A-Za-z0-9+.-]*):\/\/(.*)$/s.exec(trimmed);
   if (match === null) {
-    // gRPC also knows the form without slashes for local sockets.
+    // gRPC also accepts Unix socket addresses without the slashes.
     const socket = /^(unixs?):(.+)$/s.exec(trimmed);
     if (socket !== null) return unixEndpoint(trimmed, socket[2]!, socket[1] === "unixs");
     return { text: trimmed, security: "unsaid", address: tcpAddress(trimmed, trimmed) };
@@ -83,13 +83,13 @@ function tcpAddress(authority: string, text: string): { kind: "tcp"; host: strin
   const host = match[1] ?? match[2] ?? "";
   const port = Number(match[3]);
   if (port > 65535) throw new EndpointError(`endpoint ${JSON.stringify(text)} has port ${port}`);
-  // Go dials the local machine when the host is empty.
+  // Go dials localhost if the host is empty.
   return { kind: "tcp", host: host === "" ? "localhost" : host, port };
 }
 
 /**
- * Whether a client of these endpoints speaks TLS: the scheme of the first one decides for all,
- * and without a scheme a TLS configuration does.
+ * Whether a client of these endpoints uses TLS. The scheme of the first endpoint applies to all.
+ * Without a scheme, TLS is used if there is a TLS configuration.
  */
 export function usesTls(endpoints: readonly Endpoint[], hasTlsConfiguration: boolean): boolean {
   const first = endpoints[0]?.security ?? "unsaid";

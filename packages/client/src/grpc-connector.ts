@@ -1,4 +1,4 @@
-/** Channels over @kvorum/http2: the transport of real clients, in the terms of channel.ts. */
+/** Implements the interfaces of channel.ts on @kvorum/http2. This is the production transport. */
 
 import {
   type ClientStream,
@@ -22,30 +22,30 @@ import {
   MIN_KEEPALIVE_TIME_MS,
 } from "./limits.ts";
 
-/** What a TLS connection needs; files are read by the caller. */
+/** Options for a TLS connection. The caller reads any files. */
 export interface TlsOptions {
-  /** PEM; without it those count that Node.js trusts. */
+  /** CA certificates in PEM format. Defaults to the Node.js trust store. */
   readonly ca?: Uint8Array;
-  /** PEM certificate and key of the client, both or none. */
+  /** The client certificate and key in PEM format. Set both or neither. */
   readonly cert?: Uint8Array;
   readonly key?: Uint8Array;
-  /** The name that the server's certificate must carry; by default the endpoint's host. */
+  /** The name that the server's certificate must match. Defaults to the endpoint's host. */
   readonly serverName?: string;
-  /** False accepts any certificate. */
+  /** If false, any server certificate is accepted. */
   readonly isServerVerified?: boolean;
 }
 
 export interface ConnectorOptions {
-  /** Null: plain text. */
+  /** TLS options, or null for plaintext. */
   readonly tls: TlsOptions | null;
   readonly dialTimeoutMs?: number;
-  /** A ping after this long without a byte from the server, while calls are open. */
+  /** Sends a ping if calls are open and nothing has been received from the server for this long. */
   readonly keepaliveTimeMs?: number;
   readonly keepaliveTimeoutMs?: number;
   readonly maxResponseBytes?: number;
 }
 
-/** A connector for the endpoints of one client. */
+/** Creates a connector for one client's endpoints. */
 export function grpcConnector(options: ConnectorOptions): Connect {
   const { tls, keepaliveTimeMs, keepaliveTimeoutMs } = options;
   const names = new AddressBook({ clock: systemClock, timers: systemTimers });
@@ -71,7 +71,7 @@ export function grpcConnector(options: ConnectorOptions): Connect {
   };
 }
 
-/** System errors of dialling; under TLS every other failure is one of the handshake. */
+/** System error codes from dialing. With TLS, any other failure is a handshake failure. */
 const DIAL_ERRORS: ReadonlySet<string> = new Set([
   ...["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "ETIMEDOUT", "ENOENT", "ENOTFOUND"],
   ...["EAI_AGAIN", "EACCES"],
@@ -80,7 +80,7 @@ const DIAL_ERRORS: ReadonlySet<string> = new Set([
 function connectFailure(error: unknown, context: { endpoint: Endpoint; isTls: boolean }): unknown {
   if (!(error instanceof GrpcError)) return error;
   const cause = error.cause;
-  // A timeout carries what it waited for.
+  // The cause of a timeout says what was being waited for.
   if (cause instanceof GrpcError) return cause;
   const code = cause instanceof Error ? ((cause as NodeJS.ErrnoException).code ?? "") : "";
   if (!context.isTls || !(cause instanceof Error) || DIAL_ERRORS.has(code)) return error;
@@ -139,7 +139,7 @@ class GrpcChannelAdapter implements Channel {
   }
 
   close(): void {
-    // Its end shows in `closed`, which never rejects.
+    // Completion is reported through `closed`, which never rejects.
     void this.#channel.close();
   }
 }

@@ -1,9 +1,11 @@
 /**
- * Keeping a lease alive. Renewals go out every third of the lease's life, over a stream that is
- * opened again when it breaks, until the server says that the lease is gone or its life has passed
- * without an answer. It counts from the moment when the last answered renewal was sent, so that a
- * holder hears of the loss before anybody else can have what hangs on the lease. A member that
- * does not answer for a third of the life is left for the next one.
+ * Lease keep-alive. A renewal is sent every third of the TTL over a stream that is reopened if it
+ * breaks, until the server reports that the lease no longer exists or the TTL passes without a
+ * response.
+ *
+ * The TTL is measured from when the last acknowledged renewal was sent, so that the holder detects
+ * the loss before another client can acquire anything attached to the lease. If a member does not
+ * respond within a third of the TTL, the client fails over to the next one.
  */
 
 import type { TimerHandle } from "@kvorum/base";
@@ -68,12 +70,12 @@ async function renewOnce(
 }
 
 /**
- * Renews a lease until it is gone, and yields each renewal. Returns when the lease has expired or
- * was revoked, when `signal` is aborted, or when the client is closed.
+ * Renews a lease continuously and yields each renewal. Returns when the lease has expired or been
+ * revoked, when `signal` is aborted, or when the client is closed.
  *
- * @param options - ttlSeconds: the life that the lease has left. Without it, the first answer is
- *   waited for as long as it takes.
- * @throws ClientError when the server refuses for another reason.
+ * @param options - ttlSeconds: the lease's remaining TTL. Without it, the first response is awaited
+ *   indefinitely.
+ * @throws ClientError if the server rejects the renewal for another reason.
  */
 export async function* keepAlive(
   client: Client,
@@ -126,12 +128,12 @@ export async function* keepAlive(
   }
 }
 
-/** Only where there is another member to ask is there a point in leaving a slow one. */
+/** Returns the response timeout. Leaving a slow member only helps if there is another endpoint. */
 function answerLimitMs(client: Client, lifeMs: number): number {
   return client.endpoints.length > 1 ? lifeMs / 3 : Infinity;
 }
 
-/** A renewal that is sent, and the end of its stream when no answer comes in time. */
+/** An in-flight renewal. Cancels its stream if no response arrives in time. */
 class Question {
   askedMs = 0;
   isUnanswered = false;

@@ -1,7 +1,7 @@
 /**
- * A lease that is kept alive as long as this object lives: what locks and candidacies hang on.
- * When the lease is lost (the server was out of reach for its whole life, or someone revoked it),
- * `lost` fulfils and whatever hangs on it is gone.
+ * A lease that is kept alive for the lifetime of this object. Locks and election candidacies are
+ * attached to it. If the lease is lost (the server was unreachable for the whole TTL, or the lease
+ * was revoked), `lost` resolves and everything attached to it is deleted.
  */
 
 import type { Client } from "./client.ts";
@@ -12,7 +12,7 @@ import { lease } from "./methods.ts";
 export class LeaseSession {
   readonly client: Client;
   readonly leaseId: bigint;
-  /** Fulfils once the lease is no longer kept alive, close() included; never rejects. */
+  /** Resolves once the lease is no longer kept alive, including after close(); never rejects. */
   readonly lost: Promise<void>;
   readonly #stop: AbortController;
   #isLost = false;
@@ -34,14 +34,17 @@ export class LeaseSession {
     return new LeaseSession(client, granted.ID, granted.TTL);
   }
 
-  /** Revokes the lease, which deletes what hangs on it. Resolves when that has been applied. */
+  /**
+   * Revokes the lease, which deletes the attached keys. Resolves once the revocation has been
+   * applied.
+   */
   async close(options: { timeoutMs?: number } = {}): Promise<void> {
     if (this.#isLost) return;
     this.#stop.abort();
     try {
       await this.client.unary(lease.revoke, { ID: this.leaseId }, options);
     } catch (error) {
-      // Gone already is what was asked for.
+      // A lease that no longer exists is the desired result.
       if (!(error instanceof ClientError) || error.code !== "LeaseNotFound") throw error;
     }
   }
@@ -59,7 +62,7 @@ export class LeaseSession {
         if (renewal.TTL <= 0) break;
       }
     } catch (error) {
-      // Refused for good: the lease will run out, so it counts as lost now.
+      // The renewal was rejected permanently. The lease will expire, so treat it as lost now.
       if (!(error instanceof ClientError)) throw error;
     }
     this.#isLost = !this.#stop.signal.aborted;

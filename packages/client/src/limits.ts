@@ -1,57 +1,64 @@
-/**
- * Every bound of the client: unit, default, reason, and what happens at it.
- */
+/** The client's limits, each with its unit, default, rationale and behavior when reached. */
 
 /**
- * Largest request message, in bytes, when the caller sets none: what a server accepts by default.
- * A larger one is refused before it is sent, with ResourceExhausted.
+ * Default maximum request size in bytes, which matches a server's default. A larger request fails
+ * with ResourceExhausted before it is sent.
  */
 export const DEFAULT_MAX_REQUEST_BYTES = 2 * 1024 * 1024;
 
 /**
- * Largest response message, in bytes, when the caller sets none: the largest that gRPC can frame
- * with a signed length, since a range has no other bound. Beyond it the call fails with
- * ResourceExhausted and the connection lives on.
+ * Default maximum response size in bytes. A range has no other bound, so this is the largest
+ * message that gRPC can frame with a signed length. A larger response fails the call with
+ * ResourceExhausted, and the connection stays open.
  */
 export const DEFAULT_MAX_RESPONSE_BYTES = 2 ** 31 - 1;
 
-/** Milliseconds for one connection attempt when the caller sets none; then it counts as failed. */
+/** Default timeout for one connection attempt, in milliseconds. */
 export const DEFAULT_DIAL_TIMEOUT_MS = 2000;
 
-/** HTTP/2 pings more often than this make servers close the connection; smaller values are raised. */
+/**
+ * Minimum HTTP/2 ping interval, since servers close connections that ping more often. Smaller
+ * values are raised to it.
+ */
 export const MIN_KEEPALIVE_TIME_MS = 10_000;
 
-/** Pause before the second attempt to reach an endpoint; grows by the factor up to the cap. */
+/** Initial reconnect backoff for an endpoint. It grows by the factor below, up to the cap. */
 export const CONNECT_BACKOFF_FIRST_MS = 100;
 export const CONNECT_BACKOFF_FACTOR = 1.6;
 export const CONNECT_BACKOFF_CAP_MS = 3000;
 
-/** Random part of a pause, as a fraction of it, so that clients do not come back all at once. */
+/**
+ * Random jitter as a fraction of the backoff, so that clients do not all reconnect simultaneously.
+ */
 export const BACKOFF_JITTER = 0.2;
 
 /**
- * How often a read is sent in all while the answers are Unavailable; then the last error stands.
- * With the pause below that is about three seconds, longer than an election.
+ * Maximum total attempts for a read that gets Unavailable; after that the last error is thrown.
+ * With READ_RETRY_PAUSE_MS this is about three seconds, which is longer than an election.
  */
 export const MAX_READ_ATTEMPTS = 100;
 
-/** Pause between such attempts once every endpoint has been tried. */
+/** Delay between read attempts once every endpoint has been tried. */
 export const READ_RETRY_PAUSE_MS = 25;
 
 /**
- * Part of its deadline that a read leaves to one member, then it asks another one as well; and the most
- * in milliseconds, also for reads without a deadline. A member from which bytes come is left in peace.
+ * The fraction of its deadline that a read waits for one member before it is also sent to another.
+ * MAX_READ_PATIENCE_MS caps the wait and also applies to reads without a deadline. A read is not
+ * hedged while the member is sending bytes.
  */
 export const READ_PATIENCE_FRACTION = 1 / 3;
 export const MAX_READ_PATIENCE_MS = 5000;
 
-/** Pause before a read that the other member refused goes to another one again. */
+/** Delay before hedging a read again after the second member rejected it. */
 export const REFUSED_READ_PAUSE_MS = 250;
 
-/** A shorter wait without a byte, as by a caller's small deadline, says nothing about a member. */
+/**
+ * Minimum time without a received byte before a member is considered unresponsive. A short caller
+ * deadline proves nothing.
+ */
 export const MIN_SILENCE_MS = 500;
 
-/** How long a member that did not answer in time is asked only where there is no other. */
+/** How long a member that timed out is used only as a last resort. */
 export const SILENT_MEMBER_MS = 10_000;
 
 /**
@@ -63,44 +70,48 @@ export const PROBE_TICK_MS = 1000;
 export const PROBE_IDLE_TICKS = 3;
 export const PROBE_TIMEOUT_MS = 2000;
 
-/** A call that users and roles change under is sent again at most this often. */
+/** Maximum retries of a call that fails because users or roles changed while it was in flight. */
 export const MAX_AUTH_CHANGES_PER_CALL = 20;
 
-/** A call that is refused for its token logs in again at most this often; then the error stands. */
+/** Maximum logins for a call whose token is rejected; after that the error is thrown. */
 export const MAX_LOGINS_PER_CALL = 2;
 
 /**
- * How long a login waits for a member's answer; then the next member is asked. Members check
- * passwords slowly on purpose, and many clients may log in at once.
+ * How long a login waits for a member's response before trying the next member. Password checks are
+ * deliberately slow, and many clients may log in concurrently.
  */
 export const LOGIN_ANSWER_TIMEOUT_MS = 30_000;
 
 /**
- * Watch responses that wait for their consumer, for each watch. When one watch is full, reading
- * of the stream stops, which stops the server's sending: nothing is dropped.
+ * Maximum responses queued for the consumer, per watch. If one watch's queue is full, the client
+ * stops reading the stream, which applies backpressure to the server. Nothing is dropped.
  */
 export const MAX_WATCH_QUEUE = 64;
 
-/** A watch that is refused for its caller, each time after a new login, ends after this often. */
+/** Maximum auth rejections of a watch, each after a new login, before the watch fails. */
 export const MAX_WATCH_REFUSALS = 20;
 
-/** Pause before a broken watch or keep-alive stream is opened again. */
+/** Delay before reopening a broken watch or keep-alive stream. */
 export const STREAM_RETRY_PAUSE_MS = 100;
 
-/** Wait for a member's release in milliseconds; until it is told, the member may be an old one. */
+/**
+ * Timeout for querying a member's version, in milliseconds. Until it is known, the member may be an
+ * old one.
+ */
 export const VERSION_TIMEOUT_MS = 2000;
 
 /**
- * The life of a lease of which no renewal has been answered yet and whose time nobody told, as far as
- * waiting for the first answer goes.
+ * The TTL assumed while waiting for the first renewal response, if the caller did not supply one.
  */
 export const UNKNOWN_LEASE_LIFE_MS = 15_000;
 
-/** Leaving a queue of a lock or an election; what takes longer ends with the lease. */
+/**
+ * Timeout for leaving a lock or election queue. If it expires, the key is removed with the lease.
+ */
 export const WITHDRAW_TIMEOUT_MS = 5000;
 
 /**
- * How long calls may go on over a connection whose endpoint was taken out: then it is closed, and
- * streams begin anew elsewhere.
+ * Grace period for calls on a connection whose endpoint was removed. After it, the connection is
+ * closed and streams restart on another endpoint.
  */
 export const RETIRED_CHANNEL_MS = 5000;

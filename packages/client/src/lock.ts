@@ -1,6 +1,7 @@
 /**
- * A lock that belongs to a lease: it is held until it is given back or the lease is lost. What it
- * protects must check the lock's revision, since the holder may learn late that it lost the lease.
+ * A lock attached to a lease. It is held until it is released or the lease is lost. The protected
+ * resource must check the lock's revision, because the holder may be late to detect that it lost
+ * the lease.
  */
 
 import * as recipes from "@kvorum/recipes";
@@ -10,16 +11,16 @@ import { asClientErrors, ClientRecipeCalls } from "./recipe-calls.ts";
 
 export interface HeldLock {
   readonly key: Uint8Array;
-  /** Revision of the answer that gave the lock. */
+  /** The revision of the response that granted the lock. */
   readonly revision: number;
-  /** Gives the lock back; resolves when the next in line may have it. */
+  /** Releases the lock. Resolves once the next waiter can acquire it. */
   unlock(options?: { timeoutMs?: number }): Promise<void>;
 }
 
 /**
- * Waits for the lock. Aborting `signal` gives up the place in the line.
+ * Waits for the lock. Aborting `signal` leaves the queue.
  *
- * @throws ClientError; SessionExpired when the lease was lost meanwhile.
+ * @throws ClientError; SessionExpired if the lease was lost while waiting.
  */
 export async function acquireLock(
   session: LeaseSession,

@@ -1,7 +1,7 @@
 /**
- * Every RPC of the v3 API that the client calls: its path, codecs and whether it may be repeated.
- * "read" calls are sent again while a server is unavailable; "write" calls only when the first
- * attempt certainly never arrived (docs/spec/api.md 10.4).
+ * The v3 RPCs that the client calls, with each one's path, codecs and retry policy. "read" calls
+ * are retried while a server is unavailable; "write" calls only if the first attempt definitely
+ * never arrived (docs/spec/api.md 10.4).
  */
 
 import type { Init } from "@kvorum/proto";

@@ -1,10 +1,10 @@
-/** Waiting between attempts. */
+/** Abortable delays between attempts. */
 
 import type { Timers } from "@kvorum/base";
 import { allowManyListeners } from "./shared-signal.ts";
 import { systemTimers } from "./system-ports.ts";
 
-/** Resolves after the time, or at once when the signal is aborted. */
+/** Resolves after `pauseMs`, or immediately when the signal is aborted. */
 export function pause(
   pauseMs: number,
   signal: AbortSignal | undefined,

@@ -1,13 +1,14 @@
 /**
- * Whether a member that is asked how far a watch has come answers in order, behind all events up to the
- * revision that it names. etcd before 3.4.25 and 3.5.8 answers at once, while events may be on their way.
+ * Determines whether a member responds to a watch progress request in order, that is, after all
+ * events up to the reported revision. etcd before 3.4.25 and 3.5.8 responds immediately, while
+ * events may still be in flight.
  */
 
-/** The first releases that answer in order, of the minor releases that began without. */
+/** For each affected minor version, the first patch release that responds in order. */
 const FIRST_ORDERLY_PATCH: { readonly [minor: string]: number } = { "3.4": 25, "3.5": 8 };
 const LAST_UNORDERLY_MINOR = 5;
 
-/** @param version - as members state it, such as `3.5.7` */
+/** @param version - the version as members report it, such as `3.5.7` */
 export function tellsProgressInOrder(version: string): boolean {
   const match = /^(\d+)\.(\d+)\.(\d+)(-?)/.exec(version);
   if (match === null) return false;

@@ -1,6 +1,6 @@
 /**
- * What recipes do, carried out through a client. A signal ends it; what must be withdrawn then gets
- * a few seconds of its own.
+ * Implements the recipes' calls on a Client. A signal cancels them; the cleanup that follows has a
+ * separate timeout of a few seconds.
  */
 
 import { type Init, type etcdserverpb as pb, RequestError } from "@kvorum/proto";
@@ -13,11 +13,11 @@ import { WatchConnection } from "./watch.ts";
 
 export interface RecipeCallsOptions {
   readonly signal?: AbortSignal;
-  /** For each call; without it that of the client. */
+  /** Timeout for each call. Defaults to the client's. */
   readonly timeoutMs?: number | null;
-  /** Watches end when the cluster has lost its leader. */
+  /** Whether watches fail when the cluster loses its leader. */
   readonly requireLeader?: boolean;
-  /** Watches go on at the next member that has a leader, as long as it takes. */
+  /** Whether watches resume on the next member that has a leader, waiting indefinitely. */
   readonly waitsForLeader?: boolean;
 }
 
@@ -72,7 +72,7 @@ export class ClientRecipeCalls implements RecipeCalls {
   }
 }
 
-/** The errors of a recipe as those of the client. */
+/** Converts a recipe's errors to ClientErrors. */
 export async function asClientErrors<Result>(work: Promise<Result>): Promise<Result> {
   try {
     return await work;

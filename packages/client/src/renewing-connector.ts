@@ -1,13 +1,16 @@
-/** Certificates are renewed while programs run: each connection takes them as they are then. */
+/**
+ * A connector that re-reads certificates for each connection, so that they can be rotated at
+ * runtime.
+ */
 
 import { isDeepStrictEqual } from "node:util";
 import type { Connect } from "./channel.ts";
 import { type ConnectorOptions, grpcConnector, type TlsOptions } from "./grpc-connector.ts";
 
-/** Reads the files. What it throws is why a connection fails. */
+/** Reads the TLS files. If it throws, the connection fails with that error. */
 export type ReadTls = () => TlsOptions;
 
-/** @param readTls - null: plain text */
+/** @param readTls - null for plaintext */
 export function renewingConnector(
   readTls: ReadTls | null,
   options: Omit<ConnectorOptions, "tls"> = {},

@@ -1,14 +1,14 @@
 /**
- * One login for all calls that wait for it. Each caller waits under its own deadline and signal;
- * one that gives up leaves the login to the others. The last one to leave ends it.
+ * Shares one login among all calls that wait for it. Each caller waits with its own deadline and
+ * signal. The login continues if a caller stops waiting, and is aborted when the last one does.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 
-/** Why a caller left. */
+/** Why a caller stopped waiting. */
 export type GivenUp = "deadline" | "canceled";
 
-/** The reason of the login's signal when the last caller left at its deadline. */
+/** The abort reason of the login's signal when the last caller's deadline expired. */
 export const LAST_DEADLINE = Symbol("the deadline of the last caller has passed");
 
 interface Run {
@@ -28,8 +28,8 @@ export class SharedLogin {
   }
 
   /**
-   * Joins the login that is under way, or begins one. Resolves with null when it has succeeded,
-   * rejects as it does, also when this caller was the last one and ended it.
+   * Joins the login in progress, or starts one. Resolves with null if it succeeds. Rejects with the
+   * login's error, including when this caller was the last one and aborted it.
    */
   wait(options: { timeoutMs: number | null; signal: AbortSignal | null }): Promise<GivenUp | null> {
     const { timeoutMs, signal } = options;
@@ -49,7 +49,7 @@ export class SharedLogin {
           resolve(why);
           return;
         }
-        // Whoever comes now needs a login that nobody has ended.
+        // Later callers need a new login, not the aborted one.
         if (this.#run === run) this.#run = null;
         run.stop.abort(why === "deadline" ? LAST_DEADLINE : undefined);
       };

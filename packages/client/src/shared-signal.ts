@@ -1,12 +1,12 @@
-/** Signals that end many things at once, as that of a program's shutdown does. */
+/** Support for signals that cancel many operations, such as an application's shutdown signal. */
 
 import { setMaxListeners } from "node:events";
 
-/** Keeps Node.js from taking more than ten listeners of this signal for a leak, and warning of it. */
+/** Suppresses the Node.js leak warning for more than ten listeners on this signal. */
 export function allowManyListeners(signal: AbortSignal): void {
   try {
     setMaxListeners(Number.POSITIVE_INFINITY, signal);
   } catch {
-    // A signal of another make than that of Node.js, as in a simulated browser, has no such limit.
+    // A signal that Node.js did not create, as in a simulated browser, has no such limit.
   }
 }

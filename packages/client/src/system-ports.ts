@@ -1,4 +1,4 @@
-/** The real timers and chance, for programs that pass no others. */
+/** The default clock, timers and random source, for applications that do not inject their own. */
 
 import type { Random } from "@kvorum/base";
 

@@ -1,18 +1,18 @@
 /**
- * Watches over one stream. Each watch sees every event once, in revision order, across broken
- * connections: when the stream breaks, all watches are created again right after the last revision
- * that they have seen. Responses wait in a bounded queue; when one queue is full, the stream is
+ * Watches multiplexed over one stream. Each watch sees every event exactly once, in revision order,
+ * even across reconnects: if the stream breaks, each watch is recreated just after the last
+ * revision that it saw. Responses wait in a bounded queue. While any queue is full the stream is
  * not read, so a slow consumer slows its own stream and loses nothing.
  *
- * A watch ends when the server cancels it (the last response has `canceled`), when its consumer
- * stops, or when the stream fails for good (iteration throws). docs/spec/api.md 4 and 10.4.
+ * A watch stops when the server cancels it (the last response has `canceled`), when its consumer
+ * stops, or when the stream fails permanently (iteration throws). See docs/spec/api.md 4 and 10.4.
  *
- * Servers are asked to split large responses; the parts are put together again here, so that a watch
- * sees each revision whole.
+ * The client asks servers to fragment large responses and reassembles them, so that a watch sees
+ * each revision whole.
  *
- * Servers are also asked to say from time to time how far a quiet watch has come: a watch that began
- * again after its own last event would need history that may be compacted by then. Whoever did not ask
- * for these notifications does not see them.
+ * It also requests periodic progress notifications, because an idle watch that resumed from its
+ * last event would need history that may have been compacted. Only watches that requested these
+ * notifications see them.
  */
 
 import { assert } from "@kvorum/base";
@@ -34,26 +34,26 @@ export type WatchRequest = Init<Omit<etcdserverpb.WatchCreateRequest, "watchId" 
 
 type WireStream = MemberStream<etcdserverpb.WatchRequest, WatchResponse>;
 
-/** One watch: iterate it once. Leaving the loop cancels it. */
+/** A single watch, which can be iterated once. Leaving the loop cancels it. */
 export interface Watch extends AsyncIterable<WatchResponse> {
   cancel(): void;
 }
 
 export interface WatchConnectionOptions {
   /**
-   * A member that has lost its leader ends the stream. The watches end with it, unless they wait for
-   * a leader: then they go on at the next member that has one.
+   * Whether a member that loses its leader closes the stream. The watches then fail, unless
+   * `waitsForLeader` is set, in which case they resume on the next member that has a leader.
    */
   readonly requireLeader: boolean;
-  /** True: as long as it takes; a number: so many milliseconds. */
+  /** How long to wait for a leader: true for indefinitely, or a number of milliseconds. */
   readonly waitsForLeader?: boolean | number;
   /** As in CallOptions. */
   readonly token?: string;
-  /** Watches also yield the response that says that they were created, again after a break. */
+  /** Whether watches also yield their creation response, including after each reconnect. */
   readonly yieldsCreation?: boolean;
   /**
-   * Find out whether the member's answers to requestProgress() can be relied on: these then bear the
-   * number of their watch, as notifications do, and the others -1.
+   * Whether to check that the member's responses to requestProgress() are reliable. Reliable
+   * responses carry their watch's ID, as notifications do; others carry -1.
    */
   readonly checksProgress?: boolean;
 }
@@ -63,16 +63,16 @@ export class WatchConnection {
   readonly #options: WatchConnectionOptions;
   readonly #watches = new Set<WatchState>();
   #stream: WireStream | null = null;
-  /** Ends the stream, or the wait for one. */
+  /** Aborts the stream, or the attempt to open one. */
   #stop = new AbortController();
-  /** Created on the current stream, answer outstanding, in the order of the requests. */
+  /** Watches awaiting their creation response on the current stream, in request order. */
   #pending: WatchState[] = [];
   #byId = new Map<bigint, WatchState>();
-  /** Whether the member of the current stream tells its progress in order; null: not known. */
+  /** Whether the current stream's member reports progress in order; null if unknown. */
   #isProgressSure: boolean | null = null;
   #isRunning = false;
   #isClosed = false;
-  /** When members began to say that they have no leader. */
+  /** When members started reporting that they have no leader. */
   #leaderlessSinceMs: number | null = null;
 
   constructor(client: Client, options: WatchConnectionOptions) {
@@ -80,7 +80,10 @@ export class WatchConnection {
     this.#options = options;
   }
 
-  /** Starts a watch; the request leaves at once if a stream is open, else with the next one. */
+  /**
+   * Starts a watch. The request is sent immediately if a stream is open, otherwise on the next
+   * stream.
+   */
   watch(request: WatchRequest): Watch {
     assert(!this.#isClosed, "watch on a closed connection");
     const state = new WatchState(request, () => this.#cancel(state));
@@ -94,9 +97,9 @@ export class WatchConnection {
   }
 
   /**
-   * Asks the server to confirm how far every watch of this connection has come. Each watch then
-   * gets a response without events; the server drops the question while one of them lags. Old servers
-   * name a revision that events may still come from: see `checksProgress`.
+   * Requests a progress notification for every watch on this connection. Each watch then gets a
+   * response without events. The server drops the request if any watch is behind. Old servers may
+   * report a revision whose events are still in flight; see `checksProgress`.
    */
   requestProgress(): void {
     if (this.#stream === null) this.#progressWanted = true;
@@ -113,7 +116,7 @@ export class WatchConnection {
     stream.send({ progressRequest: {} });
   }
 
-  /** Ends all watches. */
+  /** Stops all watches. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -140,7 +143,7 @@ export class WatchConnection {
         }
       }
       this.#stream = null;
-      // Watches that came after the end of a stream that nobody needed have nothing to wait for.
+      // Watches added after an unused stream was closed need no retry delay.
       if (this.#watches.size > 0 && !this.#isClosed && !signal.aborted)
         await pause(STREAM_RETRY_PAUSE_MS, this.#client.closing, this.#client.timers);
     }
@@ -148,7 +151,7 @@ export class WatchConnection {
     this.#isRunning = false;
   }
 
-  /** One stream, from opening to its end. */
+  /** Opens one stream and serves it until it closes. */
   async #serve(signal: AbortSignal): Promise<void> {
     const stream = await this.#client.stream(watchMethod, {
       timeoutMs: null,
@@ -181,7 +184,7 @@ export class WatchConnection {
     }
   }
 
-  /** For a stream that nobody needs. A watch that begins from now on gets another one. */
+  /** Closes a stream that is no longer needed. Later watches get a new stream. */
   #endStream(): void {
     this.#stream = null;
     this.#stop.abort();
@@ -214,7 +217,7 @@ export class WatchConnection {
       return;
     }
     if (response.watchId < 0n) {
-      // The answer to requestProgress(), for all watches.
+      // The response to requestProgress(), which applies to all watches.
       for (const [watchId, state] of this.#byId) {
         await state.deliver(this.#isProgressSure === true ? { ...response, watchId } : response);
       }
@@ -245,8 +248,8 @@ export class WatchConnection {
   }
 
   /**
-   * A watch is refused in an answer of its own, for reasons that a new token may cure: then all go on with
-   * that. Else this one has ended, and the others that the server still serves are left alone.
+   * Handles a response that rejects a single watch. If a new token may help, throws so that all
+   * watches resume with that token. Otherwise only this watch stops, and the others are unaffected.
    */
   #checkIdentity(state: WatchState, { cancelReason }: WatchResponse): void {
     const refusal = identityErrors.find((error) => cancelReason.endsWith(error.description));
@@ -268,20 +271,20 @@ export class WatchConnection {
 
 class WatchState implements Watch {
   readonly request: WatchRequest;
-  /** The server's number on the current stream; null before its answer. */
+  /** The server's watch ID on the current stream; null until the server responds. */
   id: bigint | null = null;
-  /** Where the next stream has to begin; zero: with what comes after creation. */
+  /** The revision at which the next stream must resume; zero means just after creation. */
   nextRevision: number;
   isDone = false;
-  /** How often in a row it was refused for its caller. */
+  /** The number of consecutive auth rejections. */
   refusalsCount = 0;
   readonly #onCancel: () => void;
   #queue: WatchResponse[] = [];
   #parts: WatchResponse[] = [];
   #failure: unknown = null;
-  /** The consumer, when it waits for a response. */
+  /** Wakes the consumer if it is waiting for a response. */
   #wakeConsumer: (() => void) | null = null;
-  /** The reader of the stream, when it waits for room. */
+  /** Wakes the stream reader if it is waiting for queue space. */
   #wakeReader: (() => void) | null = null;
 
   constructor(request: WatchRequest, onCancel: () => void) {
@@ -296,7 +299,7 @@ class WatchState implements Watch {
     if (isYielded) this.#push(response);
   }
 
-  /** Parts of a split response that came on a stream that has ended. */
+  /** Discards fragments received on a stream that has since closed. */
   dropParts(): void {
     this.#parts = [];
   }
@@ -319,7 +322,7 @@ class WatchState implements Watch {
       response.events.length > 0
         ? (response.events[response.events.length - 1]!.kv?.modRevision ?? 0)
         : (response.header?.revision ?? 0);
-    // Others may have been answered before all was sent: no place to resume from.
+    // A response without a watch ID may have overtaken events, so it is not a safe resume point.
     if (response.watchId >= 0n) this.#hasSeen(revision);
     this.#push(response);
   }
@@ -328,15 +331,15 @@ class WatchState implements Watch {
     if (revision + 1 > this.nextRevision) this.nextRevision = revision + 1;
   }
 
-  /** All events up to the response's revision came before it. */
+  /** Handles a progress notification. All events up to its revision have already been received. */
   async notified(response: WatchResponse): Promise<void> {
-    // Only a whole response shows how far the watch is.
+    // Only a complete response shows the watch's progress.
     if (this.#parts.length > 0) return;
     if (this.request.progressNotify) await this.deliver(response);
     else this.#hasSeen(response.header?.revision ?? 0);
   }
 
-  /** Delivers the response that ends the watch; never waits, as nothing follows it. */
+  /** Delivers the watch's final response. Never waits, since nothing follows it. */
   last(response: WatchResponse): void {
     if (this.isDone) return;
     this.#push(response);
@@ -394,14 +397,14 @@ class WatchState implements Watch {
   }
 }
 
-/** Null: the member did not say. */
+/** Whether the member reports progress in order; null if its version could not be determined. */
 async function hasProgressInOrder(stream: WireStream): Promise<boolean | null> {
   try {
     const { version } = await stream.ask(maintenance.status, {}, VERSION_TIMEOUT_MS);
     return tellsProgressInOrder(version);
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
-    // Only releases that tell it in order keep their status from users without the role root.
+    // Only releases that report progress in order restrict Status to users with the root role.
     return error.description.endsWith("permission denied") ? true : null;
   }
 }
@@ -411,11 +414,11 @@ const identityErrors = (["InvalidAuthToken", "AuthOldRevision"] as const).map((c
   return errorFromStatus({ status, description: text, isSent: true });
 });
 
-/** Whether a stream that ended so is worth opening again. */
+/** Whether a stream that failed with this error is worth reopening. */
 export function isTemporary(error: unknown): boolean {
   if (!(error instanceof ClientError)) return false;
   if (error.code === "NoLeader" || error.code === "ClientClosed") return false;
-  // A member that has restarted is asked for many tokens at once, and refuses some.
+  // A restarted member receives many concurrent token requests and rejects some.
   if (error.code === "TooManyRequests") return true;
   return error.status === GrpcStatus.Unavailable || error.status === GrpcStatus.Internal;
 }

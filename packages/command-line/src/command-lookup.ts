@@ -1,7 +1,7 @@
 /**
- * Which command a command line names. Names may be shortened to any prefix that fits one command
- * only; flags may stand before the name. A flag that the level does not know is taken to have a
- * value, since nothing tells yet whether it does (cobra's rule).
+ * Resolves the command that a command line names. A name may be shortened to any unambiguous
+ * prefix, and flags may precede it. As in cobra, a flag that is unknown at the current level is
+ * assumed to take a value, because its type is not known yet.
  */
 
 import { editDistance } from "@kvorum/base";
@@ -9,13 +9,13 @@ import type { Command } from "./command.ts";
 import type { FlagSpec } from "./flags.ts";
 
 export interface Lookup {
-  /** From the root down; the last one is the command. */
+  /** The commands from the root down to the resolved command. */
   readonly path: readonly [Command, ...Command[]];
-  /** The words that are left when the names are taken out. */
+  /** The arguments that remain after the command names are removed. */
   readonly words: readonly string[];
 }
 
-/** @param flagsOf - the flags that may stand at each level */
+/** @param flagsOf - returns the flags that are allowed at each level */
 export function findCommand(
   root: Command,
   words: readonly string[],
@@ -42,7 +42,7 @@ function match(commands: readonly Command[], name: string): Command | null {
   return matches.length === 1 ? matches[0]! : null;
 }
 
-/** Index of the first word that is neither a flag nor a flag's value; -1 if there is none. */
+/** Returns the index of the first argument that is neither a flag nor a flag's value, or -1. */
 export function firstPositional(words: readonly string[], flags: readonly FlagSpec[]): number {
   for (let i = 0; i < words.length; i++) {
     const word = words[i]!;
@@ -62,7 +62,7 @@ export function firstPositional(words: readonly string[], flags: readonly FlagSp
   return -1;
 }
 
-/** Whether the last of these words is a flag whose value comes next. */
+/** Whether the last argument is a flag that expects a value to follow. */
 export function awaitsValue(words: readonly string[], flags: readonly FlagSpec[]): boolean {
   const word = words[words.length - 1] ?? "";
   const flag = flags.find(
@@ -78,7 +78,7 @@ function isBool(flags: readonly FlagSpec[], matches: (flag: FlagSpec) => boolean
 
 const SUGGESTION_DISTANCE = 2;
 
-/** Names that a mistyped one may have meant. */
+/** Returns the command names to suggest for a mistyped name. */
 export function suggestions(commands: readonly Command[], typed: string): string[] {
   const lower = typed.toLowerCase();
   return commands

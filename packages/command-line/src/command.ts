@@ -1,28 +1,28 @@
-/** What a command is, before anything of it is loaded. */
+/** Command definitions, which are available without loading the implementation. */
 
 import type { FlagSet, FlagSpec } from "./flags.ts";
 import type { Terminal } from "./terminal.ts";
 
-/** One command line, parsed. */
+/** A parsed command line. */
 export interface CommandCall {
   /** From the root to the command. */
   readonly path: readonly [Command, ...Command[]];
-  /** Positionals. */
+  /** Positional arguments. */
   readonly args: readonly string[];
   readonly flags: FlagSet;
-  /** Flags that take values from the environment when the command line gives none. */
+  /** Flags that fall back to environment variables if they are not set on the command line. */
   readonly inheritedFlags: readonly FlagSpec[];
   readonly terminal: Terminal;
 }
 
-/** Runs a command to its exit code. Throws CommandError for every foreseen failure. */
+/** Runs a command and returns its exit code. Throws CommandError for every expected failure. */
 export type Run = (call: CommandCall) => Promise<number>;
 
 export interface Command {
   readonly name: string;
   /** Positionals as help shows them, such as `<key> [range_end]`. */
   readonly positionals?: string;
-  /** What its only positional may be, for completion. */
+  /** Allowed values of the only positional argument, for shell completion. */
   readonly choices?: readonly string[];
   /** One line, without a period. */
   readonly summary: string;
@@ -34,7 +34,7 @@ export interface Command {
   readonly subcommands?: readonly Command[];
   /** Loads the implementation; a group has none. */
   readonly load?: () => Promise<Run>;
-  /** Takes every word after its name as it is: flags are not looked for. */
+  /** Disables flag parsing: all arguments after the command name are passed through unchanged. */
   readonly takesRawWords?: boolean;
   /** Not shown in lists. */
   readonly isHidden?: boolean;

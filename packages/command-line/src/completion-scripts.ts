@@ -1,6 +1,6 @@
 /**
- * What shells run to complete etcdctl's command lines. All of them ask `etcdctl __complete` with
- * the words so far: see completion.ts for its answer.
+ * Shell completion scripts for etcdctl. Each calls `etcdctl __complete` with the arguments typed so
+ * far; see completion.ts for the output format.
  */
 
 const bash = `# bash completion for etcdctl                              -*- shell-script -*-
@@ -122,7 +122,7 @@ Register-ArgumentCompleter -Native -CommandName 'etcdctl' -ScriptBlock {
 }
 `;
 
-/** By the name of the shell. */
+/** Completion scripts, keyed by shell name. */
 export const completionScripts: ReadonlyMap<string, string> = new Map([
   ["bash", bash],
   ["zsh", zsh],

@@ -1,7 +1,7 @@
 /**
- * What the last word of a command line, unfinished, may become: the answer of `__complete`, in cobra's
- * protocol. One candidate a line, a tab before its description, then a colon and a number. The value of
- * `--flag=value` comes without the flag.
+ * Implements `__complete`, which completes the last argument of a command line using cobra's
+ * protocol. The output has one candidate per line, with a tab before its description, followed by a
+ * line with a colon and a directive number. Candidates for `--flag=value` omit the flag.
  */
 
 import type { Command } from "./command.ts";
@@ -9,13 +9,13 @@ import { awaitsValue, findCommand } from "./command-lookup.ts";
 import type { FlagSpec } from "./flags.ts";
 import { helpFlag } from "./help-flag.ts";
 
-/** The numbers of the last line: the shell may offer file names, or not. */
+/** Directives for the last line: whether the shell may offer file names. */
 const FILES = 0;
 const NO_FILES = 4;
 
 type Candidate = readonly [word: string, description: string];
 
-/** @param globalFlags - those that every command takes */
+/** @param globalFlags - the flags that every command accepts */
 export function completionAnswer(
   root: Command,
   words: readonly string[],

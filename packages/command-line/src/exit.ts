@@ -1,4 +1,4 @@
-/** Exit codes and the error that carries one to the top. */
+/** Exit codes, and the error that propagates one to the top level. */
 
 /** Exit codes: docs/spec/etcdctl.md 7.1. */
 export const ExitCode = {
@@ -12,7 +12,7 @@ export const ExitCode = {
   BadArguments: 128,
 } as const;
 
-/** Ends the program: `Error: <message>` on stderr, then the code. */
+/** Makes the process print `Error: <message>` to stderr and exit with `exitCode`. */
 export class CommandError extends Error {
   override readonly name = "CommandError";
   readonly exitCode: number;
@@ -35,7 +35,9 @@ export function invalidInput(message: string): CommandError {
   return new CommandError(ExitCode.InvalidInput, message);
 }
 
-/** An error of a call, with the exit code that the command gives it. */
+/**
+ * Wraps the error of a failed call in a CommandError with `exitCode`. Rethrows unexpected errors.
+ */
 export function callFailed(error: unknown, exitCode: number = ExitCode.Error): CommandError {
   if (error instanceof CommandError) return error;
   if (error instanceof Error && isExpected(error)) {
@@ -44,7 +46,7 @@ export function callFailed(error: unknown, exitCode: number = ExitCode.Error): C
   throw error;
 }
 
-/** Told by name, so that a command line that needs no client does not load the client package. */
+/** Compares error names, so that commands that need no client do not load the client package. */
 function isExpected(error: Error): boolean {
   return error.name === "ClientError" || error.name === "EndpointError";
 }

@@ -1,4 +1,4 @@
-/** Short forms for the flags of commands. */
+/** Helpers for declaring command flags. */
 
 import type { FlagSpec } from "./flags.ts";
 

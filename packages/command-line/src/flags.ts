@@ -1,7 +1,7 @@
 /**
- * Flags as cobra's parser takes them: long ones with two dashes, shorthands glued or apart, flags
- * anywhere among the positionals, `--` ends them. Values follow Go's syntax and error texts
- * (docs/spec/etcdctl.md 1).
+ * A cobra-compatible flag parser. Long flags have two dashes, shorthands may be combined or
+ * separate, flags may be mixed with positional arguments, and `--` terminates the flags. Values
+ * follow Go's syntax and error messages (docs/spec/etcdctl.md 1).
  */
 
 import {
@@ -13,12 +13,15 @@ import {
   quoteText,
   ValueError,
 } from "@kvorum/base";
-/** A command line that does not parse; the message is cobra's. */
+/** A command-line parse error, with cobra's message. */
 export class FlagError extends Error {
   override readonly name = "FlagError";
 }
 
-/** By type: text; true or false; 64-bit integers; nanoseconds; texts. */
+/**
+ * A flag's value: a string, a boolean, a 64-bit integer, a duration in nanoseconds, or a list of
+ * strings.
+ */
 export type FlagValue = string | boolean | bigint | readonly string[];
 
 export interface FlagSpec {
@@ -27,18 +30,20 @@ export interface FlagSpec {
   readonly type: "string" | "bool" | "int" | "uint" | "duration" | "list";
   readonly defaultValue: FlagValue;
   readonly usage: string;
-  /** What its value may be, for completion. */
+  /** Allowed values, for shell completion. */
   readonly choices?: readonly string[];
 }
 
-/** The flags of one command line: what may be given, and what was. */
+/** The flag definitions and parsed values of one command line. */
 export class FlagSet {
   readonly specs: readonly FlagSpec[];
   readonly #byName = new Map<string, FlagSpec>();
   readonly #byShorthand = new Map<string, FlagSpec>();
   readonly #values = new Map<string, FlagValue>();
   readonly #changed = new Set<string>();
-  /** How many positionals of the last parse() stood before `--`; null without one. */
+  /**
+   * The number of positional arguments before `--` in the last parse(); null if there was no `--`.
+   */
   dashAt: number | null = null;
 
   constructor(specs: readonly FlagSpec[]) {
@@ -51,7 +56,7 @@ export class FlagSet {
   }
 
   /**
-   * Takes the flags out of `words` and returns the positionals.
+   * Parses the flags in `words` and returns the positional arguments.
    *
    * @throws FlagError
    */
@@ -90,7 +95,7 @@ export class FlagSet {
       if (spec.type !== "list") this.#values.set(spec.name, spec.type === "bool" ? false : 0n);
       throw error;
     }
-    // The first use of a list replaces its default, later ones add to it.
+    // The first occurrence of a list flag replaces the default; later ones append.
     const before = this.#values.get(spec.name);
     this.#values.set(
       spec.name,
@@ -101,7 +106,7 @@ export class FlagSet {
     this.#changed.add(spec.name);
   }
 
-  /** As if the flag had not been given. */
+  /** Restores the flag's default value and marks it as unchanged. */
   reset(spec: FlagSpec): void {
     this.#values.set(spec.name, spec.defaultValue);
     this.#changed.delete(spec.name);
@@ -120,8 +125,8 @@ export class FlagSet {
   }
 
   /**
-   * An integer as the counter that requests carry. Beyond the safe range it becomes the bound:
-   * no counter of a server comes near it, so the answer is the same.
+   * Returns an integer flag as a number, for counter fields in requests. Clamps it to the safe
+   * integer range; no server counter comes near that limit, so the response is the same.
    */
   counter(name: string): number {
     return clampToCounter(this.int(name));
@@ -135,7 +140,7 @@ export class FlagSet {
     return this.#values.get(name) as readonly string[];
   }
 
-  /** A value as Go prints it. */
+  /** Formats the flag's value as Go does. */
   text(spec: FlagSpec): string {
     const value = this.#values.get(spec.name)!;
     if (typeof value === "object") return `[${value.join(" ")}]`;
@@ -210,7 +215,7 @@ export class FlagSet {
   }
 }
 
-/** The nearest safe integer. */
+/** Clamps `value` to the safe integer range. */
 export function clampToCounter(value: bigint): number {
   const bound = BigInt(Number.MAX_SAFE_INTEGER);
   return Number(value > bound ? bound : value < -bound ? -bound : value);
@@ -234,8 +239,8 @@ function parseValue(spec: FlagSpec, text: string): FlagValue {
 }
 
 /**
- * One line of comma-separated values, with CSV's rules for double quotes. Blank ones, as scripts
- * leave them that join names, do not count beside others.
+ * Parses one line of comma-separated values, with CSV quoting rules. Blank items, which scripts
+ * often produce when joining names, are dropped unless all items are blank.
  */
 function parseList(text: string): readonly string[] {
   const items = splitList(text);

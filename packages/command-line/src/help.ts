@@ -1,4 +1,4 @@
-/** Help and usage texts. Their words are ours; which stream they go to is etcdctl's. */
+/** Help and usage output. The wording is Kvorum's; the choice of stream matches etcdctl. */
 
 import { formatDuration } from "@kvorum/base";
 import type { Command } from "./command.ts";
@@ -8,12 +8,12 @@ import { helpFlag } from "./help-flag.ts";
 const OPTIONS_HINT =
   'Use "etcdctl options" for a list of global command-line options (applies to all commands).\n';
 
-/** The whole help of a command; `path` leads from the root to it. */
+/** Returns the full help for a command. `path` lists the commands from the root down to it. */
 export function helpText(path: readonly Command[]): string {
   return `${commandHelp(path)}\n${OPTIONS_HINT}`;
 }
 
-/** What is to say of a command itself. */
+/** Returns the help for a command, without the hint about global options. */
 export function commandHelp(path: readonly Command[]): string {
   const command = path[path.length - 1]!;
   const name = pathName(path.slice(1)) || command.name;
@@ -27,7 +27,7 @@ export function usageText(path: readonly Command[]): string {
   return `Usage:\n${usageLines(path)}${flagsBlock(path)}`;
 }
 
-/** What `options` prints. */
+/** Returns the output of the `options` command. */
 export function optionsText(globalFlags: readonly FlagSpec[]): string {
   return `The following options can be passed to any command:\n\n${flagLines(globalFlags)}`;
 }
@@ -79,7 +79,7 @@ function flagLines(flags: readonly FlagSpec[]): string {
   return rows.map(([left, usage]) => `  ${left.padEnd(width)}  ${usage}\n`).join("");
 }
 
-/** What follows a flag's name in lists of flags. */
+/** Formats the default value that follows a flag's name in flag lists. */
 export function defaultText(flag: FlagSpec): string {
   const value = flag.defaultValue;
   if (typeof value === "object") return `=[${value.join(",")}]`;

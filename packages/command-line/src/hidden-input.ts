@@ -1,4 +1,4 @@
-/** Lines from a keyboard that are not shown while they are typed. */
+/** Reads lines from a terminal without echoing them. */
 
 import { bytesToText } from "@kvorum/base";
 
@@ -8,7 +8,7 @@ const NEWLINE = 10;
 const RETURN = 13;
 const ERASE: ReadonlySet<number> = new Set([8, 127]);
 
-/** What is used of a terminal's input stream. */
+/** The subset of a TTY input stream that HiddenInput uses. */
 export interface Keyboard {
   setRawMode(isRaw: boolean): unknown;
   resume(): unknown;
@@ -19,7 +19,7 @@ export interface Keyboard {
 
 export class HiddenInput {
   readonly #keyboard: Keyboard;
-  /** Typed or pasted together with the line before. */
+  /** Buffered input that was typed or pasted together with the previous line. */
   #ahead: Uint8Array = new Uint8Array(0);
 
   constructor(keyboard: Keyboard) {
@@ -27,8 +27,10 @@ export class HiddenInput {
   }
 
   /**
-   * One line; null when input ends (Ctrl-D on an empty line).
-   * @param ask - called once nothing that is typed is shown any more: programs answer fast
+   * Reads one line. Resolves to null at end of input (Ctrl-D on an empty line).
+   *
+   * @param ask - prints the prompt; called only after echo is off, because a script may respond
+   *   immediately
    */
   readLine(ask: () => void): Promise<string | null> {
     const keyboard = this.#keyboard;
@@ -56,7 +58,7 @@ export class HiddenInput {
             return;
           }
           if (ERASE.has(byte)) {
-            // Take back a whole character: its continuation bytes and its first one.
+            // Erase a whole UTF-8 character: its continuation bytes and its leading byte.
             while (typed.length > 0 && (typed.pop()! & 0xc0) === 0x80);
           } else typed.push(byte);
         }

@@ -1,4 +1,7 @@
-/** What etcdctl and etcdutl share: how a command line is read, and how results, help and errors are put. */
+/**
+ * Code shared by etcdctl and etcdutl: command-line parsing, and formatting of results, help and
+ * errors.
+ */
 
 export { formatSize } from "@kvorum/base";
 export type { Command, CommandCall, Run } from "./command.ts";

@@ -1,7 +1,7 @@
 /**
- * JSON as etcdctl prints it: Go's encoder over the protobuf structs. Fields stand in declaration
- * order and are left out when empty; 64-bit integers are bare digits, exact; bytes are base64;
- * enums are numbers; `<`, `>`, `&` and the two line separators are escaped (docs/spec/etcdctl.md
+ * JSON output that matches etcdctl, which runs Go's encoder on the protobuf structs. Fields appear
+ * in declaration order and are omitted if empty. 64-bit integers are exact and unquoted, bytes are
+ * base64, and enums are numbers. `<`, `>`, `&`, U+2028 and U+2029 are escaped (docs/spec/etcdctl.md
  * 8.3).
  */
 
@@ -24,7 +24,7 @@ export function jsonString(text: string): string {
     const short = SHORT_ESCAPES[character];
     if (short !== undefined) return short;
     const code = character.charCodeAt(0);
-    // What is no text at all becomes the replacement character, as in Go.
+    // Lone surrogates become the replacement character, as invalid text does in Go.
     return `\\u${(code >= 0xd800 && code < 0xe000 ? 0xfffd : code).toString(16).padStart(4, "0")}`;
   })}"`;
 }
@@ -41,7 +41,7 @@ export interface JsonOptions {
 
 const NO_OPTIONS: JsonOptions = {};
 
-/** One message as a JSON object. */
+/** Formats a message as a JSON object. */
 export function jsonMessage(
   descriptor: MessageDescriptor,
   message: object,
@@ -51,7 +51,7 @@ export function jsonMessage(
   return `{${members.join(",")}}`;
 }
 
-/** The same in pieces, since a string holds half a gigabyte at most. */
+/** Like jsonMessage(), but returns chunks, because a string is limited to half a gigabyte. */
 export function jsonPieces(
   descriptor: MessageDescriptor,
   message: object,
@@ -67,7 +67,7 @@ export function jsonPieces(
   return pieces;
 }
 
-/** The members of a message's object, for objects that embed one. */
+/** Returns the JSON members of a message, for objects that embed the message. */
 export function jsonMembers(
   descriptor: MessageDescriptor,
   message: object,
@@ -76,7 +76,7 @@ export function jsonMembers(
   return membersInPieces(descriptor, message, options).map((pieces) => pieces.join(""));
 }
 
-/** Each member's text: a list has a piece for each of its items. */
+/** Returns the chunks of each JSON member. A repeated field has one chunk per item. */
 function membersInPieces(
   descriptor: MessageDescriptor,
   message: object,
@@ -98,7 +98,7 @@ function membersInPieces(
       continue;
     }
     const member = name + jsonValue(field, value, options);
-    // Go's struct for a one-of is an object of its own, under the one-of's name.
+    // Go encodes a oneof as a nested object under the oneof's name.
     members.push([field.oneof === null ? member : `"${goName(field.oneof)}":{${member}}`]);
   }
   return members;

@@ -1,7 +1,7 @@
 /**
- * How a result becomes output. A command describes its result once, as a Rendering; the format
- * that the user chose picks the part. What a format cannot show is an error after the call, as in
- * etcdctl (docs/spec/etcdctl.md 8).
+ * Output formatting. A command describes its result once, as a Rendering, and the selected format
+ * picks the renderer. As in etcdctl, an unsupported format is reported only after the call
+ * (docs/spec/etcdctl.md 8).
  */
 
 import { concatBytes, utf8ToBytes } from "@kvorum/base";
@@ -13,7 +13,7 @@ import { type Cell, tableText } from "./table.ts";
 export const OUTPUT_FORMATS = ["simple", "json", "fields", "table", "protobuf"] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];
 
-/** Text and bytes of one result, written in one piece. */
+/** Buffers the text and bytes of one result, so that they can be written together. */
 export class Output {
   readonly #parts: Uint8Array[] = [];
 
@@ -34,15 +34,18 @@ const NEWLINE = Uint8Array.of(10);
 
 export interface Rendering {
   readonly simple: (output: Output) => void;
-  /** In one piece or several. */
+  /** Returns the JSON as one string or as chunks. */
   readonly json: () => string | readonly string[];
-  /** Null: not supported. */
+  /** Null if the format is not supported. */
   readonly fields: ((output: Output) => void) | null;
   readonly table: (() => { header: readonly string[]; rows: readonly (readonly Cell[])[] }) | null;
   readonly protobuf: (() => Uint8Array) | null;
 }
 
-/** The rendering of one response message: json and protobuf follow from its descriptor. */
+/**
+ * Builds the Rendering of a response message. The json and protobuf formats are derived from its
+ * descriptor.
+ */
 export function messageRendering(
   descriptor: MessageDescriptor,
   message: object,
@@ -61,9 +64,9 @@ export function messageRendering(
 }
 
 /**
- * The bytes to print.
+ * Returns the bytes to print.
  *
- * @throws CommandError when the format cannot show this result.
+ * @throws CommandError if the format is not supported for this result.
  */
 export function render(format: OutputFormat, rendering: Rendering): Uint8Array {
   switch (format) {
@@ -91,7 +94,7 @@ export function render(format: OutputFormat, rendering: Rendering): Uint8Array {
   }
 }
 
-/** To encode each short text on its own takes several times as long. */
+/** Batch size for UTF-8 encoding. Encoding each short string separately is several times slower. */
 const ENCODED_CHARS = 64 * 1024;
 
 function joinedTexts(texts: readonly string[]): Uint8Array {

@@ -1,7 +1,6 @@
 /**
- * The terminal of a real process. Writes go straight to the descriptors and are complete when they
- * return, so that the program may exit at any time; a reader that went away ends the program as
- * SIGPIPE would.
+ * The Terminal implementation for a real process. Writes go synchronously to the file descriptors,
+ * so the process can exit at any time. A broken pipe exits the process as SIGPIPE would.
  */
 
 import { readFileSync, readSync, writeSync } from "node:fs";
@@ -12,11 +11,13 @@ import { HiddenInput } from "./hidden-input.ts";
 import type { ChildResult, Terminal } from "./terminal.ts";
 
 const READ_CHUNK_BYTES = 4096;
-/** One write takes less than 2 GiB. */
+/** A single write must be smaller than 2 GiB. */
 const MAX_WRITE_BYTES = 1 << 30;
 const SIGPIPE_EXIT_CODE = 141;
 
-/** Pauses this thread: the descriptor is in non-blocking mode and has nothing, or no room. */
+/**
+ * Blocks this thread briefly while a non-blocking descriptor is not ready for reading or writing.
+ */
 function waitForDescriptor(): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 2);
 }
@@ -38,12 +39,12 @@ function writeAll(descriptor: number, data: string | Uint8Array): void {
   }
 }
 
-/** A full disk, for one: the user's to mend. */
+/** Wraps an I/O error that the user must fix, such as a full disk. */
 function streamFailure(stream: string, error: unknown): CommandError {
   return new CommandError(ExitCode.IO, `${stream}: ${(error as Error).message}`, error);
 }
 
-/** Up to `length` bytes of stdin; empty at its end. */
+/** Reads up to `length` bytes from stdin. Returns an empty array at EOF. */
 function readChunk(length: number): Uint8Array {
   const chunk = new Uint8Array(length);
   for (;;) {
@@ -58,8 +59,8 @@ function readChunk(length: number): Uint8Array {
 }
 
 /**
- * The arguments with every byte kept: Node decodes them as UTF-8 and cannot give the original
- * back, the kernel can. Only asked when something was lost.
+ * Returns the process arguments with invalid UTF-8 preserved. Node decodes arguments lossily, so if
+ * one contains a replacement character, the original bytes are read from the kernel.
  */
 export function processArguments(): string[] {
   const decoded = process.argv.slice(2);
@@ -83,12 +84,12 @@ export class ProcessTerminal implements Terminal {
   readonly env = process.env;
   readonly envNames: readonly string[] = Object.keys(process.env);
   readonly #lines = new LineReader();
-  /** All of stdin has been read into lines. */
+  /** Whether stdin has reached EOF. */
   #hasEnded = false;
   #hiddenInput: HiddenInput | null = null;
   #isInteractive: boolean | null = null;
 
-  /** Found out when it is first asked: most commands need not load `node:tty`. */
+  /** Computed lazily, so that most commands do not load `node:tty`. */
   get isInteractive(): boolean {
     this.#isInteractive ??= isatty(2) && process.env["TERM"] !== "dumb";
     return this.#isInteractive;
@@ -102,7 +103,7 @@ export class ProcessTerminal implements Terminal {
     try {
       writeAll(2, text);
     } catch (error) {
-      // There is nobody left to tell, and the work goes on.
+      // A failed write to stderr cannot be reported anywhere, so continue.
       if (!(error instanceof CommandError)) throw error;
     }
   }

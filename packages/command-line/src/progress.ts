@@ -1,6 +1,6 @@
 /**
- * How far a long piece of work is, as one line that is written over on a terminal. Nothing is
- * written where stderr goes to a file or a pipe.
+ * A single-line progress indicator that is redrawn in place on a terminal. Writes nothing if stderr
+ * is a file or a pipe.
  */
 
 import type { Terminal } from "./terminal.ts";
@@ -20,7 +20,7 @@ export class Progress {
     this.#shownNs = terminal.monotonicNs();
   }
 
-  /** @param total - what `at` counts up to, in any unit. */
+  /** @param total - the value passed to at() that means 100%, in any unit. */
   begin(action: string, total: number): void {
     this.#action = action;
     this.#total = total;
@@ -36,7 +36,7 @@ export class Progress {
     this.#terminal.writeError(`${ERASE_LINE}${this.#action}: ${Math.floor(share * 100)}%`);
   }
 
-  /** Takes the line away, so that others can follow. */
+  /** Erases the progress line, so that other output can follow. */
   end(): void {
     if (this.#isShown) this.#terminal.writeError(ERASE_LINE);
     this.#isShown = false;

@@ -1,8 +1,11 @@
-/** Tables in box-drawing lines: headers in capitals and centred, cells on the right. */
+/**
+ * Formats tables with box-drawing characters. Headers are uppercase and centred; cells are
+ * right-aligned.
+ */
 
 export type Cell = string | number | bigint | boolean;
 
-/** The table with its last newline. Cells keep their text; nothing wraps. */
+/** Returns the table, including a trailing newline. Cells are never altered or wrapped. */
 export function tableText(header: readonly string[], rows: readonly (readonly Cell[])[]): string {
   const titles = header.map((title) => title.toUpperCase().replaceAll("_", " "));
   const cells = rows.map((row) => row.map(String));
@@ -37,7 +40,7 @@ const WIDE =
   /[\u1100-\u115f\u2e80-\u303e\u3041-\u33ff\u3400-\u4dbf\u4e00-\u9fff\ua000-\ua4cf\uac00-\ud7a3\uf900-\ufaff\ufe30-\ufe6f\uff00-\uff60\uffe0-\uffe6\u{1f300}-\u{1f64f}\u{1f900}-\u{1f9ff}\u{20000}-\u{3fffd}]/u;
 const COMBINING = /\p{Mn}/u;
 
-/** Columns that a terminal gives the text. */
+/** Returns the number of terminal columns that `text` occupies. */
 function displayWidth(text: string): number {
   let width = 0;
   for (const character of text) {

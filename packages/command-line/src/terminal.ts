@@ -1,44 +1,50 @@
 /**
- * What a command sees of the process around it. Tests put a scripted one here; the real one is in
- * process-terminal.ts.
+ * The interface between a command and its process. Tests supply a scripted implementation; the real
+ * one is in process-terminal.ts.
  */
 
 export interface ChildResult {
-  /** Exit code, or null when a signal ended it. */
+  /** The exit code, or null if the child was killed by a signal. */
   readonly code: number | null;
-  /** Such as `SIGKILL`; null when it exited. */
+  /** The terminating signal, such as `SIGKILL`; null if the child exited normally. */
   readonly signal: string | null;
-  /** Why it could not be started; null when it was. */
+  /** The reason why the child could not be started; null if it started. */
   readonly startError: string | null;
 }
 
 export interface Terminal {
   readonly env: { readonly [name: string]: string | undefined };
-  /** Names in the order in which the environment lists them. */
+  /** The names of the environment variables, in their original order. */
   readonly envNames: readonly string[];
-  /** Writes before it returns. */
+  /** Writes to stdout synchronously. */
   writeOut(data: string | Uint8Array): void;
   writeError(text: string): void;
-  /** Stderr is a terminal, on which a line may be written over. */
+  /** Whether stderr is a terminal on which a line can be overwritten. */
   readonly isInteractive?: boolean;
-  /** Whatever stdin still holds, to its end. */
+  /** Reads the rest of stdin, up to EOF. */
   readInput(): Uint8Array;
-  /** One line of stdin without its newline, which the last one may lack; null at the end. */
+  /**
+   * Reads one line from stdin and strips its newline, which the last line may lack. Returns null at
+   * EOF.
+   */
   readLine(): string | null;
-  /** The same without blocking the program. */
+  /** Iterates over the lines of stdin without blocking the event loop. */
   inputLines(): AsyncIterable<string>;
-  /** Asks for a line of stdin that is not shown while typed; null at the end of the input. */
+  /** Prompts for a line of stdin without echoing it. Resolves to null at EOF. */
   readSecret(prompt: string): Promise<string | null>;
   sleep(milliseconds: number): Promise<void>;
   /** Nanoseconds since an arbitrary start. */
   monotonicNs(): bigint;
   /** Milliseconds since the epoch. */
   wallMs(): number;
-  /** Runs a program to its end: its output goes where ours does, its stdin is empty. */
+  /** Runs a child process to completion, with inherited stdout and stderr and an empty stdin. */
   runChild(
     command: readonly [string, ...string[]],
     env: { readonly [name: string]: string },
   ): Promise<ChildResult>;
-  /** Calls back on SIGINT and SIGTERM instead of dying of them; the result undoes that. */
+  /**
+   * Calls `callback` on SIGINT and SIGTERM instead of exiting. Returns a function that removes the
+   * handlers.
+   */
   onInterrupt(callback: (signal: "SIGINT" | "SIGTERM") => void): () => void;
 }

@@ -1,8 +1,8 @@
 /**
- * A member inside this process, for programs that bring their own etcd. It is set by the flags of
- * the `etcd` command and keeps their meaning; variables of the environment do not count.
+ * Runs a member in this process, for applications that embed etcd. It is configured with the flags
+ * of the `etcd` command, which keep their meaning; environment variables are ignored.
  *
- * Not here: signals, exit codes and the file mode mask of the process; those are the program's own.
+ * Signals, exit codes and the umask are left to the application.
  */
 
 import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
@@ -24,7 +24,9 @@ export interface EmbeddedMemberOptions {
 
 /** A member that runs in this process; see `startMember()`. */
 export interface EmbeddedMember {
-  /** Where clients connect: --listen-client-urls, with the port that was taken for a port of 0. */
+  /**
+   * The URLs that clients connect to: --listen-client-urls, with port 0 replaced by the bound port.
+   */
   readonly clientUrls: readonly string[];
   /** Resolves with the error if the member fails. It does not resolve after `stop()`. */
   readonly failure: Promise<unknown>;
@@ -77,7 +79,7 @@ export async function startMember(options: EmbeddedMemberOptions = {}): Promise<
   };
 }
 
-/** Hands lines on, and keeps what they say about a refused start. */
+/** Forwards log lines to the callback and records the reason for a failed startup. */
 class StartLog implements LogSink {
   readonly #log: (line: string) => void;
   #first: string | null = null;
@@ -99,7 +101,7 @@ class StartLog implements LogSink {
     }
   }
 
-  /** The member does not depend on what the program does with its lines. */
+  /** Calls the log callback, isolating the member from any exception that it throws. */
   #handOn(line: string): void {
     try {
       this.#log(line);

@@ -1,3 +1,6 @@
-/** The command as a function, for tests. Programs that embed a server import `@kvorum/server`. */
+/**
+ * Exposes the command as a function, for tests. Applications that embed a server import
+ * `@kvorum/server`.
+ */
 export type { Subcommand, SubcommandStreams } from "./subcommand.ts";
 export { subcommandOf } from "./subcommands.ts";

@@ -1,6 +1,6 @@
 /**
- * The etcd command: `etcd NAME ...` runs a subcommand, anything else a server that its flags and
- * the environment describe.
+ * The etcd command. `etcd NAME ...` runs a subcommand; anything else starts a server configured by
+ * flags and environment variables.
  */
 
 import { sizeHeap } from "./process/heap-size.ts";
@@ -8,13 +8,13 @@ import { standardStreams } from "./process/standard-streams.ts";
 import { serve } from "./serve.ts";
 import { subcommandOf } from "./subcommands.ts";
 
-// First, because it may execute this program again with the same environment and umask.
+// Must run first, because it may re-execute this program with the same environment and umask.
 sizeHeap();
 
-// Whatever this process creates is for its own user alone, but for log files: others collect those.
+// Files are private to this user, except log files, which other users' processes collect.
 const callersMask = process.umask(0o077);
 
-// Set by bin/etcd where SIGHUP was ignored when it began, as under nohup.
+// Set by bin/etcd if SIGHUP was ignored at startup, as under nohup.
 if (process.env["KVORUM_NOHUP"] !== undefined) {
   delete process.env["KVORUM_NOHUP"];
   process.on("SIGHUP", () => {});
@@ -24,7 +24,7 @@ const args = process.argv.slice(2);
 const subcommand = subcommandOf(args);
 if (subcommand === null) serve(args, { logFileMode: 0o666 & ~callersMask });
 else {
-  // Not awaited: a bundle of this module cannot.
+  // Not awaited, because the bundle cannot use top-level await.
   void subcommand.run(args.slice(1), standardStreams).then((exitCode) => {
     process.exitCode = exitCode;
   });

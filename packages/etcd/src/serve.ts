@@ -1,4 +1,7 @@
-/** A server as a process: started from argv and the environment, ended by signals or failure. */
+/**
+ * Runs a server as a process: configured by argv and the environment, and stopped by a signal or a
+ * failure.
+ */
 
 import { systemTimers } from "@kvorum/http2";
 import { MemberRemoved } from "@kvorum/member";
@@ -23,7 +26,10 @@ import { describeStartupFailure } from "./process/startup-failure.ts";
 import { processSurroundings } from "./process/surroundings.ts";
 import { shortenSlicesWhenBusy } from "./process/time-slice.ts";
 
-/** What a Go program ends with that is the first process of a container and has no handler yet. */
+/**
+ * The exit code of a Go program that runs as PID 1 in a container and is signalled before it
+ * installs a handler.
+ */
 const FIRST_PROCESS_EXIT_CODE = 2;
 
 const stopSignals = ["SIGTERM", "SIGINT"] as const;
@@ -49,15 +55,15 @@ export function serve(
 }
 
 async function run(config: ServerConfig, log: Logger): Promise<void> {
-  // The system ends any other process by these signals while it starts, but not the first one.
+  // During startup, these signals terminate any process by default, except PID 1.
   if (process.pid === 1) {
     for (const signal of stopSignals) process.on(signal, endEarly);
   }
   applyNiceness(config.niceness, log);
   if (config.niceness !== 0) shortenSlicesWhenBusy(log);
-  // A bug that nobody caught. Nothing that runs on would be to be trusted; the log says why.
+  // After an uncaught exception the process state cannot be trusted, so log the error and exit.
   process.on("uncaughtException", (error) => {
-    // The logger's own stack trace is of this handler.
+    // The logger's stack trace would only show this handler.
     const errorVerbose = error instanceof Error ? (error.stack ?? "") : String(error);
     log.fatal("uncaught error", { error, errorVerbose });
     log.flush();
@@ -124,14 +130,19 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   process.exit(1);
 }
 
-/** Whoever starts this member again on the same data meets the same end. */
+/**
+ * Exits after this member was removed from the cluster. A restart with the same data would exit in
+ * the same way.
+ */
 function endRemoved({ dataDir, inMemory }: ServerConfig, log: Logger): never {
   if (!inMemory) log.warn("data-dir used by this member must be removed", { "data-dir": dataDir });
   log.flush();
   process.exit(0);
 }
 
-/** Told by its name: the module that throws it is loaded only for those who discover. */
+/**
+ * Compares the error name, because the module that throws the error is loaded only for discovery.
+ */
 function isSurplus(error: unknown): error is SurplusMember {
   return error instanceof Error && error.name === "SurplusMember";
 }
@@ -163,7 +174,9 @@ async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
   manager.ready();
 }
 
-/** After a stop in good order the process ends as if the signal had killed it. */
+/**
+ * Shuts down gracefully, then re-raises the signal so that the process appears to be killed by it.
+ */
 async function stopBySignal(
   server: { stop(): Promise<void> },
   log: Logger,
@@ -178,7 +191,7 @@ async function stopBySignal(
     process.exit(1);
   }
   log.flush();
-  // The first process of a container cannot be killed by its own signal.
+  // PID 1 in a container cannot be killed by its own signal.
   if (process.pid === 1) process.exit(0);
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);

@@ -1,6 +1,6 @@
-/** What a subcommand of `etcd` is. */
+/** The interface of an `etcd` subcommand. */
 
-/** Where a subcommand writes; `process` is one. */
+/** The output streams of a subcommand. `process` satisfies this interface. */
 export interface SubcommandStreams {
   readonly stdout: { write(text: string): unknown };
   readonly stderr: { write(text: string): unknown };
@@ -8,9 +8,10 @@ export interface SubcommandStreams {
 
 export interface Subcommand {
   /**
-   * Runs until it is done or has been told to stop, and resolves with the exit code. Failures are
-   * its own to print: it never rejects.
-   * @param args - what follows its name.
+   * Runs until the subcommand finishes or is stopped, and resolves with the exit code. Prints its
+   * own errors and never rejects.
+   *
+   * @param args - the arguments after the subcommand's name.
    */
   run(args: readonly string[], streams: SubcommandStreams): Promise<number>;
 }

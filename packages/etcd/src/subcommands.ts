@@ -1,6 +1,6 @@
 /**
- * What `etcd` does besides serving: a table of subcommands by name. Flags never get here, since a
- * subcommand is the first argument and flags begin with a dash.
+ * The subcommands of `etcd`, by name. They cannot clash with flags, because a subcommand is the
+ * first argument and flags start with a dash.
  */
 
 import { endianness } from "node:os";
@@ -9,12 +9,14 @@ import type { Subcommand, SubcommandStreams } from "./subcommand.ts";
 
 const subcommands: { readonly [name: string]: Subcommand } = {
   version: { run: printVersion },
-  // Loaded when they are called: a server needs none of it.
+  // Loaded lazily, because a server does not need the proxy code.
   gateway: { run: (args, streams) => proxy("gateway", args, streams) },
   "grpc-proxy": { run: (args, streams) => proxy("grpc-proxy", args, streams) },
 };
 
-/** The subcommand that the arguments begin with; null: they are a server's flags. */
+/**
+ * Returns the subcommand named by the first argument, or null if the arguments are server flags.
+ */
 export function subcommandOf(args: readonly string[]): Subcommand | null {
   const name = args[0];
   return name !== undefined && Object.hasOwn(subcommands, name) ? subcommands[name]! : null;

@@ -1,7 +1,7 @@
 /**
- * A copy of a member's data, keys of the v2 API included, that starts a cluster of its own
- * with --force-new-cluster: it has new ids, so that it can never meet the cluster it comes from. It
- * is in the form of Go members, which both kinds take.
+ * Copies a member's data, including v2 keys, to seed a new cluster with --force-new-cluster. The
+ * copy has new member and cluster IDs, so it can never communicate with the original cluster. It is
+ * written in Go etcd's format, which both Go etcd and Kvorum can read.
  */
 
 import { randomBytes } from "node:crypto";
@@ -11,21 +11,23 @@ import { foreseen } from "./commands/foreseen.ts";
 import { handBack } from "./hand-back/hand-back.ts";
 import { Release } from "./hand-back/release.ts";
 
-/** All that have the v2 API and can be started today take what this one does. */
+/**
+ * The target release. Every supported release that has the v2 API accepts this release's format.
+ */
 const RELEASE = "3.4.0";
 
 export interface BackupOptions {
   readonly dataDirectory: string;
-  /** Null: inside the data directory. */
+  /** If null, the WAL is inside the data directory. */
   readonly walDirectory: string | null;
   readonly backupDirectory: string;
-  /** Null: inside the backup directory. */
+  /** If null, the WAL is written inside the backup directory. */
   readonly backupWalDirectory: string | null;
-  /** False: the keys of the v2 API alone. */
+  /** If false, only v2 keys are backed up. */
   readonly hasV3Keys: boolean;
 }
 
-/** @throws CommandError with the reason; the backup is absent then. */
+/** @throws CommandError with the reason. No backup is left behind in that case. */
 export async function backUp(options: BackupOptions): Promise<void> {
   const newId = (): bigint => randomBytes(8).readBigUInt64BE() | 1n;
   try {

@@ -1,6 +1,6 @@
 /**
- * Errors of the command line itself, as against those of a command's work: etcdutl prints them
- * twice, around the usage (docs/spec/etcdutl.md 1).
+ * A command-line usage error, as opposed to a failure while running a command. etcdutl prints it
+ * twice, before and after the usage text (docs/spec/etcdutl.md 1).
  */
 
 import type { CommandCall } from "@kvorum/command-line";
@@ -9,7 +9,7 @@ export class FrameworkError extends Error {
   override readonly name = "FrameworkError";
 }
 
-/** @throws FrameworkError where one of the flags was not given. */
+/** @throws FrameworkError if any of the flags is not set. */
 export function requireFlags(call: CommandCall, names: readonly string[]): void {
   const missing = names.filter((name) => !call.flags.isChanged(name));
   if (missing.length === 0) return;

@@ -1,3 +1,5 @@
-/** For tools and tests that run etcdutl inside their own process. The command is `main.ts`. */
+/**
+ * API for tools and tests that run etcdutl in-process. The executable's entry point is `main.ts`.
+ */
 export { type BackupOptions, backUp } from "./backup.ts";
 export { run } from "./run.ts";

@@ -1,10 +1,10 @@
-/** Log lines on stderr, in zap's console shape (docs/spec/etcdutl.md 1). */
+/** Logs to stderr in zap's console format (docs/spec/etcdutl.md 1). */
 
 import type { Terminal } from "@kvorum/command-line";
 
 export type LogFields = { readonly [name: string]: string | number | boolean };
 
-/** Level, where in the program, what, and with which values; tabs between them. */
+/** Writes one tab-separated line: time, level, caller, message and fields. */
 export function writeLog(
   terminal: Terminal,
   entry: {

@@ -1,11 +1,11 @@
-/** The etcdutl program. */
+/** Entry point of the etcdutl executable. */
 
 import { ProcessTerminal, processArguments } from "@kvorum/command-line";
 import { run } from "./run.ts";
 
-// What is written holds a member's data: it is for this user alone, as the member's own files are.
+// Output files contain member data, so restrict them to this user, like the member's own files.
 process.umask(0o077);
 
-// Output is written when it is produced, so nothing is lost by not waiting for the event loop.
-// Not awaited here: a bundle of this module cannot.
+// Output is written synchronously, so exiting without draining the event loop loses nothing. There
+// is no top-level await because the bundle does not support it.
 void run(processArguments(), new ProcessTerminal()).then((exitCode) => process.exit(exitCode));

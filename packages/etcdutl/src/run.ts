@@ -1,7 +1,7 @@
 /**
- * One run of etcdutl, from words to an exit code: which command, which flags, help or errors. The
- * parsing is etcdctl's; what differs is that errors of the command line are printed twice, and
- * that an unknown subcommand gets help. No environment variable counts.
+ * Runs etcdutl: parses the arguments, dispatches the command and returns an exit code. The parser
+ * is shared with etcdctl, except that usage errors are printed twice and an unknown subcommand
+ * prints help. Environment variables are ignored.
  */
 
 import { quoteText } from "@kvorum/base";
@@ -26,7 +26,7 @@ import { root } from "./command-table.ts";
 import { FrameworkError } from "./framework-error.ts";
 import { globalFlags } from "./global-flags.ts";
 
-/** Never throws for what a user can do wrong. */
+/** Returns the exit code. Never throws for user errors. */
 export async function run(words: readonly string[], terminal: Terminal): Promise<number> {
   const { path, words: rest } = findCommand(root, words, flagsOf);
   const command = path[path.length - 1]!;
@@ -78,7 +78,7 @@ function unknownCommand(name: string, terminal: Terminal): number {
   return ExitCode.Error;
 }
 
-/** The flags that a level knows while names are still looked for. */
+/** The flags recognized at this level while the subcommand is still being resolved. */
 function flagsOf(path: readonly Command[]): readonly FlagSpec[] {
   return [...globalFlags, helpFlag, ...path.slice(1).flatMap((level) => level.groupFlags ?? [])];
 }

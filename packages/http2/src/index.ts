@@ -1,4 +1,4 @@
-/** HTTP/2 and gRPC, server and client, as a pure connection in a thin socket shell. */
+/** HTTP/2 and gRPC server and client: an I/O-free connection core with a thin socket layer. */
 
 export { systemClock, systemTimers, wakefulTimers } from "@kvorum/base/system";
 export { SlabCopier } from "./core/byte-copy.ts";

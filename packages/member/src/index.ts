@@ -1,4 +1,4 @@
-/** One replica, for whoever serves it: the server's listeners and services, or the simulator. */
+/** A single replica, hosted by the server's listeners and services or by the simulator. */
 
 export { OutdatedRelease } from "./cluster/cluster-version.ts";
 export { MemberRemoved } from "./cluster/departure.ts";

@@ -1,4 +1,4 @@
-/** What an operator, or a service on a client's behalf, has a member do with its stored state. */
+/** Maintenance operations on a member's stored state, for operators and client-facing services. */
 
 import type { ClusterDuties } from "./cluster/cluster-duties.ts";
 import type { MemberWorld } from "./common/member-options.ts";
@@ -9,18 +9,21 @@ import type { FileJobs } from "./disk/file-jobs.ts";
 import type { Upkeep } from "./upkeep/upkeep.ts";
 
 export interface Maintenance {
-  /** Is there room for a write of this cost? Raises the NOSPACE alarm through the log if not. */
+  /** Whether a write of this cost fits the quota. If not, proposes the NOSPACE alarm. */
   admitWrite(costBytes: number): boolean;
   /**
-   * The store as a bbolt file; to be closed. Rejects with a StorageError where there is no room for
-   * it, and with the signal's reason once that is aborted: nobody wants it any more.
+   * Exports the store as a bbolt file, which the caller must close. Rejects with a StorageError if
+   * there is not enough disk space, and with the signal's reason if it is aborted.
    */
   exportDatabase(signal?: AbortSignal): Promise<ExportedDatabase>;
-  /** Requests are served meanwhile. Rejects with a RequestError; the old file is then kept. */
+  /**
+   * Defragments while serving requests. On failure, rejects with a RequestError and keeps the old
+   * file.
+   */
   defragment(): Promise<void>;
   /** Calls back once the deletions of a compaction are committed. */
   whenCompacted(revision: number, done: () => void): void;
-  /** A watcher may have history to read, or a blocked one has room again. */
+  /** Call when a watcher may have history to read, or a blocked watcher can accept events again. */
   wakeCatchUp(): void;
 }
 

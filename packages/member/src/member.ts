@@ -1,11 +1,11 @@
 /**
- * One member: its state on disk, its raft node and the loop between them. What others may ask of it
- * is in interfaces.ts, how it is put together in parts.ts, and what follows from raft's effects in
- * reactions.ts. Here is its life.
+ * The lifecycle of a member: its on-disk state, its raft node and the loop between them. See
+ * interfaces.ts for its API, parts.ts for its assembly, and reactions.ts for the handling of raft's
+ * effects.
  *
- * `open` reads the disk; `start` runs the loop and publishes the member; `stop` ends it in the order
- * written there. A storage error or a broken invariant at any time calls `failed` once: from then on
- * nothing is acknowledged.
+ * `open` reads the disk, `start` runs the loop and publishes the member, and `stop` shuts it down.
+ * A storage error or violated invariant at any time calls `failed` once, and nothing is
+ * acknowledged after that.
  */
 
 import { RequestError } from "@kvorum/proto";
@@ -39,14 +39,14 @@ import type { LargeReads } from "./reads/large-reads.ts";
 import type { SlicedJobs } from "./upkeep/sliced-jobs.ts";
 
 export interface MemberEvents {
-  /** The member was removed from the cluster for good and has to end. Called at most once. */
+  /** The member was permanently removed from the cluster and must stop. Called at most once. */
   removed(): void;
-  /** The member cannot go on; nothing is acknowledged any more. Called at most once. */
+  /** A fatal error occurred, and nothing more is acknowledged. Called at most once. */
   failed(error: unknown): void;
 }
 
 export interface MemberStatus {
-  /** 0 while none is known. */
+  /** 0 while no leader is known. */
   readonly leaderId: bigint;
   readonly committedIndex: number;
   readonly term: number;
@@ -72,19 +72,19 @@ export class Member {
   readonly leaseCheckpoints: LeaseCheckpoints;
   readonly maintenance: Maintenance;
   readonly appends: AppendStatistics;
-  /** What kept the event loop, and how long. */
+  /** Records what blocked the event loop, and for how long. */
   readonly loopHolds: LoopHolds;
 
   readonly #bootstrap: Bootstrap | null;
   readonly #parts: MemberParts;
   readonly #reactions: Reactions;
-  /** Settles with the start. */
+  /** Settles when startup completes or fails. */
   readonly #started: Promise<void>;
 
   /**
    * Opens or bootstraps the member in its directories. Rejects with a StorageError, or a
-   * CorruptionError that names file and offset.
-   * @param bootstrap - who it is when there is no data yet; ignored where there is.
+   * CorruptionError that names the file and offset.
+   * @param bootstrap - the member's identity if there is no data yet; otherwise ignored.
    */
   static async open(
     settings: MemberSettings,
@@ -114,7 +114,7 @@ export class Member {
       published = resolve;
       ended = reject;
     });
-    // Whoever starts the member hears of it; it may also fail before.
+    // Avoid an unhandled rejection if the member fails before `start`, whose caller gets the error.
     this.#started.catch(() => {});
     const parts = createParts({
       ...options,
@@ -154,18 +154,18 @@ export class Member {
   }
 
   /**
-   * Starts the loop; resolves when the member has published itself and can serve clients.
-   * Rejects with what ended it before that.
+   * Starts the loop. Resolves when the member has published itself and can serve clients, or
+   * rejects with the error that stopped it first.
    */
   start(): Promise<void> {
     const { departure, duties, leadership, keyspaceExpiry, leaseExpiry, links, loop, upkeep } =
       this.#parts;
-    // It has failed then.
+    // The check has already failed the member.
     if (!duties.version.admitsStart()) return this.#started;
     const known = this.store.members.list;
     links.connect(known.length > 0 ? known : (this.#bootstrap?.members ?? []));
     if (this.store.members.isRemoved(this.id)) departure.leave(0);
-    // What is committed is applied first: raft starts no election over pending conf changes.
+    // Apply committed entries first: raft does not campaign while conf changes are unapplied.
     loop.run(() => {});
     leadership.start((nowMs) => this.#reactions.ticked(nowMs));
     duties.start();
@@ -176,16 +176,17 @@ export class Member {
   }
 
   /**
-   * Compares the keys with those of the other members, before `start`; resolves with why this one
-   * must not serve, or null.
+   * Runs the initial corruption check against the other members; call before `start`. Resolves with
+   * the reason this member must not serve, or null.
    */
   checkBeforeServing(): Promise<string | null> {
     return this.#parts.duties.checkBeforeServing();
   }
 
   /**
-   * Ends the member: no new proposals, what is under way gets its answer or `Stopped`, then the
-   * loop, the batch of the backend, and the files, in this order. Safe to call after a failure.
+   * Shuts down in this order: rejects new proposals, completes in-flight requests or fails them
+   * with `Stopped`, stops the loop, flushes the backend's batch, and closes the files. Safe to call
+   * after a failure.
    */
   async stop(): Promise<void> {
     const { backlog, failure, files, jobs, leadership, loop, transport, upkeep } = this.#parts;
@@ -203,16 +204,16 @@ export class Member {
     await this.disk.close({ isClean: !failure.hasHappened });
   }
 
-  /** Ends the member by an error from outside, a bug in a handler for example. */
+  /** Fails the member with an external error, such as a bug in a handler. */
   fail(error: unknown): void {
     this.#parts.failure.report(error);
   }
 
-  /** What it may not acknowledge any more, it fails. */
+  /** Halts after a fatal error and fails all requests, which may no longer be acknowledged. */
   #endAtOnce(): void {
     const { jobs, loop, upkeep } = this.#parts;
     loop.stop();
-    // It may end in half an entry, which the log has whole.
+    // The batch may hold a partially applied entry; the log has the complete entry.
     this.disk.backend.giveUpBatch();
     this.#stopTimers();
     upkeep.stopCommits();
@@ -263,7 +264,7 @@ export class Member {
     return configured === 0 ? DEFAULT_QUOTA_BYTES : configured;
   }
 
-  /** Storage is empty before 3.6, and until the cluster has decided. */
+  /** The storage version is empty before 3.6, and until the cluster version is decided. */
   get versions(): { server: string; cluster: string | null; storage: string } {
     return {
       server: this.settings.serverVersion,
@@ -272,14 +273,16 @@ export class Member {
     };
   }
 
-  /** An id for a lease that its client did not choose. */
+  /** Returns an ID for a lease whose client did not specify one. */
   nextLeaseId(): bigint {
     return this.#parts.ids.nextLeaseId();
   }
 
   /**
-   * Makes a voter of a learner, here or through the leader; resolves with the new list.
-   * @param credentials - a token that tells the leader who asks for it, "" for none
+   * Promotes a learner to a voter, locally or through the leader. Resolves with the new member
+   * list.
+   * @param credentials - provides the token that identifies the caller to the leader, or "" for
+   *   none
    */
   promote(
     id: bigint,
@@ -288,12 +291,15 @@ export class Member {
     return this.#parts.promotions.promote(id, credentials);
   }
 
-  /** Calls back once `target` leads. Returns a function that gives up waiting. */
+  /**
+   * Starts a transfer and calls `done` once `target` is the leader. Returns a function that cancels
+   * the wait.
+   */
   transferLeadership(target: bigint, done: () => void): () => void {
     return this.#parts.transfer.start(target, done);
   }
 
-  /** Who should lead when this member stops; null where no other voter is connected. */
+  /** The voter to transfer leadership to on shutdown; null if no other voter is connected. */
   get transferTarget(): bigint | null {
     return this.#parts.links.longestActiveVoter;
   }

@@ -1,7 +1,7 @@
 /**
- * The parts of a member, made in an order in which each needs only finished ones. Two of them are
- * told later whom they report to, because those are built on them: the effect loop (`attach` in
- * member.ts), and outgoing snapshots, whose transport tells how a transfer ends.
+ * Constructs a member's components in dependency order. Two circular dependencies are wired up
+ * afterwards: the effect loop's event handlers (`attach` in member.ts), and the transport for
+ * outgoing snapshots, which reports each transfer's outcome.
  */
 
 import { type Clock, Scheduler } from "@kvorum/base";
@@ -56,7 +56,7 @@ export interface MemberFoundation {
   readonly disk: Disk;
   readonly world: MemberWorld;
   readonly failure: Failure;
-  /** The member is known by name now, and may serve clients. */
+  /** Called once the member's attributes are published and it may serve clients. */
   readonly published: () => void;
   readonly removed: (error: MemberRemoved) => void;
 }
@@ -90,7 +90,7 @@ export function createParts(foundation: MemberFoundation): MemberParts {
   };
 }
 
-/** Raft, the log and the store, and the way to and from other members. */
+/** Raft, the log, the store and peer communication. */
 interface Replication {
   readonly node: RawNode;
   readonly ids: RequestIds;
@@ -238,7 +238,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
   };
 }
 
-/** What takes requests: writes, reads, changes of the membership, leases. */
+/** Components that handle requests: writes, reads, membership changes and leases. */
 interface Requests {
   readonly proposer: Proposer;
   readonly keyspaceProposals: KeyspaceProposals;
@@ -344,7 +344,7 @@ function createRequests(
   };
 }
 
-/** What the member does of its own accord. */
+/** The member's background tasks. */
 interface Duties {
   readonly applyTiming: ApplyTiming;
   readonly upkeep: Upkeep;

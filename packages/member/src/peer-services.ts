@@ -1,4 +1,4 @@
-/** What this member answers to the others beside raft. docs/spec/peer-protocol.md 8. */
+/** Handlers for peer requests other than raft messages. docs/spec/peer-protocol.md 8. */
 
 import type { PeerServices } from "@kvorum/peer";
 import { RequestError } from "@kvorum/proto";

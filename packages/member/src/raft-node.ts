@@ -1,4 +1,4 @@
-/** The raft node of a member: its limits, its clock in ticks, and what it says in the log. */
+/** Creates a member's raft node, with its limits, tick counts and logging. */
 
 import { type EventSink, eventLevels, type RaftEvent, RawNode, renderEvent } from "@kvorum/raft";
 import type { Logger } from "@kvorum/telemetry";

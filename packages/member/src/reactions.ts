@@ -1,7 +1,7 @@
 /**
- * What follows from the effects of raft: who hears of an applied entry, of a new leader, of a store
- * that was replaced. The loop calls in the order in which things happen; each part is told here and
- * nowhere else.
+ * Dispatches raft events (an applied entry, a new leader, a replaced store) to the member's
+ * components. The loop calls the handlers in event order, and components are notified only from
+ * here.
  */
 
 import { RequestError, raftpb } from "@kvorum/proto";
@@ -12,7 +12,10 @@ import { goDuration } from "./log/apply-timing.ts";
 import type { EffectLoopEvents } from "./log/effect-loop.ts";
 import type { MemberParts } from "./parts.ts";
 
-/** After its removal was applied, the member goes on that long: others hear of the commit. */
+/**
+ * How long a member keeps running after applying its own removal, so that peers learn of the
+ * commit.
+ */
 const REMOVAL_DELAY_MS = 1000;
 
 /** A WAL sync that takes longer is logged, as in etcd. */
@@ -22,7 +25,7 @@ export class Reactions implements EffectLoopEvents {
   readonly #parts: MemberParts;
   readonly #metrics: MemberMetrics;
 
-  /** The term in which this member led last. */
+  /** The last term in which this member was the leader. */
   #ledTerm = -1;
   /** The leader that was last logged, or 0 for none. */
   #leaderId = 0n;
@@ -49,7 +52,8 @@ export class Reactions implements EffectLoopEvents {
     if (outcome.raiseNoSpace) duties.alarms.raiseNoSpace();
     if (outcome.compaction !== null) upkeep.compactions.wake();
     if (outcome.confChange !== null) this.#onConfChange(outcome, entry, outcome.confChange);
-    // The first entry of a term is empty, and so is what raft makes of a conf change that it refuses.
+    // A term's first entry is empty, but raft also replaces a rejected conf change with an empty
+    // entry.
     const isEmpty = entry.Type === raftpb.EntryType.EntryNormal && entry.Data === null;
     const isNews = entry.Term === loop.term && entry.Term !== this.#ledTerm;
     if (!isEmpty || !isNews || !leadership.isLeader) return;
@@ -117,7 +121,7 @@ export class Reactions implements EffectLoopEvents {
     logger.named("raft").info(`raft.node: ${id.toString(16)} ${change} at term ${node.term}`);
   }
 
-  /** The first entry of the own term is applied: from here on this member may act as leader. */
+  /** Called when the first entry of this leader's term is applied. It may now act as the leader. */
   #onLeading(): void {
     const { clock, duties, failure, jobs, settings, store } = this.#parts;
     const { electionTimeoutMs } = settings;
@@ -167,7 +171,7 @@ export class Reactions implements EffectLoopEvents {
   storeReplaced(snapshot: { readonly index: number; readonly term: number }): void {
     const { duties, jobs, links, upkeep } = this.#parts;
     this.#metrics.snapshotApplyInProgress.set(0);
-    // Those that began while the replacement waited for its turn.
+    // Abort jobs that started while the replacement was pending.
     jobs.abortAll(new RequestError("Stopped"));
     this.#parts.largeReads.storeReplaced();
     upkeep.storeReplaced(snapshot);

@@ -1,11 +1,11 @@
 /**
- * Addresses of host names, looked up apart from dialling: one look-up at a time for each
- * name, whoever waits for it, with a deadline.
+ * A caching host name resolver, separate from dialling. Concurrent callers share one lookup per
+ * name, and each lookup has a deadline.
  *
- * A name that is known keeps working while the name service does not: where no answer comes soon,
- * or an error or nothing useful, connections go to the last good addresses. An address to which a
- * connection was made stays in the list when an answer no longer has it, as the last choice. Who
- * connects there finds out whether the right one answers.
+ * A cached name keeps working during a DNS outage: if a lookup is slow, fails or returns nothing
+ * useful, the last good addresses are used. If a response omits the address of the last successful
+ * connection, that address is kept as the last choice. The caller must verify that it reached the
+ * right peer.
  */
 
 import type { LookupAddress } from "node:dns";
@@ -22,12 +22,12 @@ import { type ResolveName, systemNames } from "./system-names.ts";
 type Waiter = (error: Error | null) => void;
 
 interface Entry {
-  /** The one in use first; empty until the first good answer. */
+  /** The address in use comes first. Empty until the first successful lookup. */
   addresses: readonly string[];
-  /** To which the last connection was made. */
+  /** The address of the last successful connection. */
   proven: string | null;
   answeredAtMs: number;
-  /** Those who wait for the look-up that is on its way; null where there is none. */
+  /** Callers waiting for the in-flight lookup, or null if there is none. */
   waiters: Set<Waiter> | null;
 }
 
@@ -37,7 +37,7 @@ export class AddressBook {
   readonly #resolve: ResolveName;
   readonly #entries = new Map<string, Entry>();
 
-  /** @param ports - resolve: the machine's names unless given */
+  /** @param ports - `resolve` defaults to the system's name resolution */
   constructor(ports: {
     readonly clock: Clock;
     readonly timers: Timers;
@@ -48,7 +48,7 @@ export class AddressBook {
     this.#resolve = ports.resolve ?? systemNames(ports.timers);
   }
 
-  /** For the `lookup` option of node's connections. Calls back once, never at once. */
+  /** For the `lookup` option of Node.js connections. Calls back once, always asynchronously. */
   readonly lookup: LookupFunction = (name, options, callback) => {
     this.addresses(name).then(
       (addresses) => {
@@ -62,7 +62,9 @@ export class AddressBook {
     );
   };
 
-  /** At least one, the best first. Rejects with a text for the operator. */
+  /**
+   * Resolves to at least one address, best first. Rejects with a message meant for the operator.
+   */
   async addresses(name: string): Promise<readonly string[]> {
     if (isIP(name) !== 0) return [name];
     const entry = this.#entryOf(name);
@@ -74,13 +76,16 @@ export class AddressBook {
     return entry.addresses;
   }
 
-  /** A connection to this address of the name was made. */
+  /** Records a successful connection to `address`. */
   worked(name: string, address: string): void {
     const entry = this.#entries.get(name);
     if (entry !== undefined) entry.proven = address;
   }
 
-  /** None could be made: the next one goes to the next address, if there are several. */
+  /**
+   * Records a failed connection. If the name has several addresses, the next attempt uses the next
+   * one.
+   */
   failed(name: string): void {
     const entry = this.#entries.get(name);
     if (entry === undefined || entry.addresses.length < 2) return;
@@ -101,7 +106,10 @@ export class AddressBook {
     return entry;
   }
 
-  /** Resolves after the look-up, with what it failed with; sooner where addresses are remembered. */
+  /**
+   * Resolves with the lookup's error, or null, when the lookup finishes. May resolve earlier if
+   * addresses are cached.
+   */
   #answered(name: string, entry: Entry): Promise<Error | null> {
     return new Promise((resolve) => {
       let timer: TimerHandle | null = null;
@@ -143,7 +151,10 @@ export class AddressBook {
   }
 }
 
-/** The answer; what is in use stays first where it is part of it, and last where it is not. */
+/**
+ * Merges a lookup result into an entry. The address in use stays first if the result includes it.
+ * The last working address is appended if the result omits it.
+ */
 function merged({ addresses, proven }: Entry, answer: readonly string[]): readonly string[] {
   const current = addresses[0];
   if (current !== undefined && answer.includes(current)) {

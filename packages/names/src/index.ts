@@ -1,4 +1,4 @@
-/** Addresses of host names, looked up apart from dialling. */
+/** Host name resolution, separate from dialling. */
 export { AddressBook } from "./address-book.ts";
 export { listedNamesOfAddress, queryNamesOfAddress } from "./names-of-address.ts";
 export { lookUpSrv, type SrvLookupOptions } from "./srv-lookup.ts";

@@ -1,31 +1,43 @@
-/** Bounds of name look-ups: unit, default, reason, and what happens at each. */
+/**
+ * Limits for name lookups. Each documents its unit, default, rationale and what happens when it is
+ * reached.
+ */
 
-/** Milliseconds for a name server's answer. Then the next one is asked, or the same again. */
+/**
+ * Timeout for one DNS query, in milliseconds. The query is then retried on the next server or the
+ * same one.
+ */
 export const QUERY_TIMEOUT_MS = 2_000;
 
-/** Times that each name server is asked. */
+/** Number of attempts per name server. */
 export const QUERY_TRIES = 2;
 
 /**
- * Milliseconds that the addresses of one family wait for those of the other: some name servers
- * never answer for IPv6. What is there then is used.
+ * Milliseconds to wait for the other address family once one has resolved, because some name
+ * servers never respond to IPv6 queries. The addresses received by then are used.
  */
 export const OTHER_FAMILY_MS = 300;
 
-/** Milliseconds for a whole look-up, all names and servers together. Then it has failed. */
+/**
+ * Deadline in milliseconds for a whole lookup, across all candidate names and servers. The lookup
+ * then fails.
+ */
 export const LOOKUP_DEADLINE_MS = 15_000;
 
 /**
- * Milliseconds that a connection waits for a name of which addresses are remembered. Then it goes
- * to those; the look-up goes on for the next one.
+ * Milliseconds that a connection waits for a lookup if cached addresses exist. It then uses the
+ * cached addresses, and the lookup continues for the next connection.
  */
 export const REMEMBERED_AFTER_MS = 250;
 
 /**
- * Milliseconds for which an answer is used without asking again. A peer that is away is dialled ten
- * times a second, and one that came back elsewhere should be found soon.
+ * Cache TTL for a lookup result, in milliseconds. An unreachable peer is dialled ten times a
+ * second, and a peer that returns at a new address should be found quickly.
  */
 export const FRESH_MS = 1_000;
 
-/** Names that are remembered: far more than the peers of a cluster have. Beyond: the oldest goes. */
+/**
+ * Maximum number of cached names, far more than a cluster's peers have. Above it, the oldest entry
+ * is evicted.
+ */
 export const MAX_REMEMBERED_NAMES = 256;

@@ -1,11 +1,12 @@
 /**
- * The addresses of a host name as this machine knows them, without its blocking resolver where that
- * can be avoided: a call of that holds one of the few threads on which files are written too, for
- * as long as no name server answers.
+ * Resolves host names as the system does, but avoids the blocking system resolver if possible. A
+ * call to it occupies one of the few threads that also write files, for as long as the name servers
+ * are unresponsive.
  *
- * So the hosts file and the name servers are asked from here. What they do not know may still come
- * from elsewhere (mDNS, a directory service): the machine's resolver is asked then, one name at a
- * time, so that it never holds more than one thread.
+ * This module therefore reads the hosts file and queries the name servers directly. A name that
+ * they do not know may come from another source (mDNS, a directory service), so it then falls back
+ * to the system resolver. Only one such call runs at a time, so it never occupies more than one
+ * thread.
  */
 
 import { lookup, Resolver } from "node:dns/promises";
@@ -16,17 +17,20 @@ import { OTHER_FAMILY_MS, QUERY_TIMEOUT_MS, QUERY_TRIES } from "./limits.ts";
 import { candidateNames, hostsAddresses, parseResolverConfig } from "./resolver-files.ts";
 
 /**
- * Gives at least one address, the best first; rejects where there is none. May take as long as the
- * name servers do, but settles once the signal is aborted.
+ * Resolves to at least one address, best first, or rejects if there is none. May take as long as
+ * the name servers do, but settles when the signal is aborted.
  */
 export type ResolveName = (name: string, signal: AbortSignal) => Promise<readonly string[]>;
 
 export const HOSTS_FILE = "/etc/hosts";
 export const RESOLV_CONF = "/etc/resolv.conf";
 
-/** What is asked, in this order. Each may reject; an empty list is "not known". */
+/**
+ * Lookup sources, in the order in which they are tried. Each may reject. An empty list means "not
+ * found".
+ */
 export interface NameSources {
-  /** Null for a file that is not there. */
+  /** Returns null if the file does not exist. */
   readonly readFile: (path: string) => string | null;
   readonly query: (fullName: string, signal: AbortSignal) => Promise<readonly string[]>;
   /** May never settle. */
@@ -66,17 +70,17 @@ export function nameResolver(sources: NameSources): ResolveName {
   };
 }
 
-/** Null for a file that is not there. */
+/** Returns null if the file is missing or unreadable. */
 export function readNamesFile(path: string): string | null {
   try {
     return readFileSync(path, "utf8");
   } catch {
-    // Not on this system, or not readable: others know.
+    // Missing or unreadable. Fall back to the other sources.
     return null;
   }
 }
 
-/** The same sources without the hosts file, which would hide what name servers say of its names. */
+/** Returns `sources` without the hosts file, whose entries would shadow DNS results. */
 export function beyondHostsFile(sources: NameSources): NameSources {
   return {
     ...sources,
@@ -84,12 +88,12 @@ export function beyondHostsFile(sources: NameSources): NameSources {
   };
 }
 
-/** Names as the machine has them. */
+/** Returns a resolver that uses all of the system's name sources. */
 export function systemNames(timers: Timers): ResolveName {
   return nameResolver(systemSources(timers));
 }
 
-/** Names as the machine has them from elsewhere than its hosts file. */
+/** Like `systemNames`, but skips the hosts file. */
 export function namesBeyondHostsFile(timers: Timers): ResolveName {
   return nameResolver(beyondHostsFile(systemSources(timers)));
 }
@@ -102,7 +106,7 @@ function systemSources(timers: Timers): NameSources {
       try {
         return (await lookup(name, { all: true })).map(({ address }) => address);
       } catch {
-        // What the name servers said is the better reason.
+        // The error from the name servers is more informative.
         return [];
       }
     },
@@ -110,8 +114,8 @@ function systemSources(timers: Timers): NameSources {
 }
 
 /**
- * Asks for both families at once. An empty list: there is no such name.
- * @param options - servers: those of the machine unless given
+ * Queries IPv4 and IPv6 concurrently. Returns an empty list if the name does not exist.
+ * @param options - `servers` defaults to the system's name servers
  */
 export async function queryNameServers(
   fullName: string,
@@ -122,7 +126,8 @@ export async function queryNameServers(
   },
 ): Promise<readonly string[]> {
   const { timers, signal, servers } = options;
-  // One for each question: it reads the machine's settings anew, and can be cancelled alone.
+  // Use one resolver per query, so that it re-reads the system configuration and can be cancelled
+  // separately.
   const resolver = new Resolver({ timeout: QUERY_TIMEOUT_MS, tries: QUERY_TRIES });
   if (servers !== undefined) resolver.setServers(servers);
   const cancel = (): void => resolver.cancel();
@@ -149,7 +154,7 @@ export async function queryNameServers(
   }
 }
 
-/** Why a name server gave no answer, in Go's words. */
+/** Go's error messages for failed DNS queries, by error code. */
 const troubles: { readonly [code: string]: string } = {
   ECONNREFUSED: "connection refused",
   ETIMEOUT: "i/o timeout",

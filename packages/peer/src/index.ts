@@ -1,4 +1,4 @@
-/** etcd's peer protocol: raft's messages and snapshots, and what members ask of each other. */
+/** etcd's peer protocol: Raft messages, snapshots and other requests between members. */
 
 export { DEFAULT_TRANSPORT_LIMITS, type TransportLimits } from "./limits.ts";
 export { HttpPeerRequests, type HttpPeerRequestsOptions } from "./requests/http-peer-requests.ts";

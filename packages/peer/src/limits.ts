@@ -1,71 +1,80 @@
-/** Bounds of the raft side of the peer protocol. docs/spec/peer-protocol.md 3, 7 and 12. */
+/**
+ * Limits for the Raft transport of the peer protocol. See docs/spec/peer-protocol.md 3, 7 and 12.
+ */
 
 import { assert } from "@kvorum/base";
 
 export interface TransportLimits {
   /**
-   * Messages that wait for one stream's socket. Default 4096, as Go members have. Beyond it
-   * messages are dropped and reported as unreachable.
+   * Maximum messages queued for one stream's socket. Defaults to 4096, as in Go etcd. Beyond it,
+   * messages are dropped and the peer is reported as unreachable.
    */
   readonly streamQueueMessages: number;
   /**
-   * Bytes that wait for one stream's socket. Default 16 MiB: some seconds of a slow link, and small
-   * beside a member's memory. A single larger message still goes while nothing waits. Beyond it
-   * messages are dropped and reported as unreachable.
+   * Maximum bytes queued for one stream's socket. Defaults to 16 MiB, which is a few seconds on a
+   * slow link and small relative to a member's memory. A single larger message is still sent if the
+   * queue is empty. Beyond it, messages are dropped and the peer is reported as unreachable.
    */
   readonly streamQueueBytes: number;
   /**
-   * Messages that wait for a POST to one peer. Default 64, as Go members have. Beyond: as above.
+   * Maximum messages queued for POSTs to one peer. Defaults to 64, as in Go etcd. Beyond it,
+   * messages are dropped and the peer is reported as unreachable.
    */
   readonly pipelineQueueMessages: number;
-  /** Bytes of those. Default 16 MiB. */
+  /** Maximum bytes queued for POSTs to one peer. Defaults to 16 MiB. */
   readonly pipelineQueueBytes: number;
-  /** POSTs to one peer at a time. Default 4, as Go members have; the rest waits. */
+  /** Maximum concurrent POSTs to one peer; further messages wait. Defaults to 4, as in Go etcd. */
   readonly pipelineInFlight: number;
   /**
-   * Bytes of one incoming message, each entry counted with 64 bytes on top. Default 512 MiB, the
-   * protocol's own bound; memory grows with what has arrived, not with what a length claims. Beyond
-   * it the stream is closed, the POST refused with 400.
+   * Maximum size of an incoming message in bytes, counting 64 extra bytes per entry. Defaults to
+   * 512 MiB, the protocol's limit. Memory use grows with the bytes received, not with the declared
+   * length. Beyond it, the stream is closed or the POST is rejected with 400.
    */
   readonly messageBytes: number;
-  /** Bytes of the message in front of a snapshot's database. Default 64 MiB; beyond: 400. */
+  /**
+   * Maximum bytes of the message that precedes a snapshot's database. Defaults to 64 MiB; larger
+   * ones get 400.
+   */
   readonly snapshotMessageBytes: number;
   /**
-   * Members that are only known from their own requests. Default 128: far above any cluster.
-   * Beyond it they are not remembered.
+   * Maximum members known only from their own requests. Defaults to 128, far more than any cluster
+   * has. Further members are not recorded.
    */
   readonly remotes: number;
-  /** Bytes of a peer's answer that are read: its head, or an error's text. Default 16 KiB. */
+  /** Maximum bytes read from a peer's response headers or error body. Defaults to 16 KiB. */
   readonly answerBytes: number;
-  /** Least time between two attempts of one stream. Default 100 ms. */
+  /** Minimum interval between connection attempts for one stream. Defaults to 100 ms. */
   readonly redialPaceMs: number;
-  /** Dial timeout without the election timeout that is added to it. Default 1 s. */
+  /** Base dial timeout, to which the election timeout is added. Defaults to 1 s. */
   readonly dialTimeoutMs: number;
   /**
-   * From the connection to the end of the TLS handshake. Default 10 s: on a busy machine it takes
-   * seconds, and each attempt that is given up costs both ends its work.
+   * Timeout from connecting until the TLS handshake completes. Defaults to 10 s, because a
+   * handshake takes seconds on a busy host and each aborted attempt wastes work on both sides.
    */
   readonly handshakeTimeoutMs: number;
   /**
-   * No byte for this long: a stream's connection counts as dead. Default 5 s, three link
-   * heartbeats.
+   * A stream's connection is considered dead after this long without a byte. Defaults to 5 s, or
+   * three link heartbeats.
    */
   readonly stalledMs: number;
-  /** The writing of each MiB of a stream takes no longer. Default 5 s. */
+  /** Timeout for writing each MiB of a stream. Defaults to 5 s. */
   readonly writeStalledMs: number;
-  /** Between link heartbeats. Default 5/3 s. Must be below `stalledMs`. */
+  /** Interval between link heartbeats. Defaults to 5/3 s. Must be below `stalledMs`. */
   readonly linkHeartbeatMs: number;
-  /** Between probes. Default 4 s: Go members close idle connections after 5 s. */
+  /**
+   * Interval between probes. Defaults to 4 s, because Go members close idle connections after 5 s.
+   */
   readonly probeIntervalMs: number;
-  /** A POST to /raft without an answer for this long has failed. Default 30 s. */
+  /** Response timeout for a POST to /raft. Defaults to 30 s. */
   readonly postTimeoutMs: number;
   /**
-   * A snapshot on its way that moves no byte for this long has failed. Default 60 s. The receiver's
-   * own time for checking it is `snapshotAnswerMs`.
+   * A snapshot transfer fails if it makes no progress for this long. Defaults to 60 s. The time for
+   * the receiver to verify it is limited by `snapshotAnswerMs`.
    */
   readonly snapshotStalledMs: number;
   /**
-   * From the last byte of a snapshot to its answer. Default 15 min: a large database is checked.
+   * Timeout from the last byte of a snapshot to the response. Defaults to 15 min, to allow for
+   * verifying a large database.
    */
   readonly snapshotAnswerMs: number;
 }
@@ -92,7 +101,7 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   snapshotAnswerMs: 900_000,
 };
 
-/** The defaults with some replaced. */
+/** Returns the default limits with the given overrides. */
 export function transportLimits(given: Partial<TransportLimits>): TransportLimits {
   const limits: TransportLimits = { ...DEFAULT_TRANSPORT_LIMITS, ...given };
   for (const [name, value] of Object.entries(limits)) {

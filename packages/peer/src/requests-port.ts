@@ -1,7 +1,8 @@
 /**
- * What members ask of each other beside raft: membership, versions, hashes, promotion and leases.
- * `PeerServices` is the answering side, met by the member; `PeerRequests` is the asking side, met
- * over HTTP by this package and without a network by the simulator. docs/spec/peer-protocol.md 8.
+ * Non-Raft requests between members: membership, versions, hashes, promotion and leases.
+ * `PeerServices` is the server side, implemented by the member. `PeerRequests` is the client side,
+ * implemented over HTTP by this package and without a network by the simulator. See
+ * docs/spec/peer-protocol.md 8.
  */
 
 import { etcdserverpb } from "@kvorum/proto";
@@ -9,22 +10,25 @@ import { etcdserverpb } from "@kvorum/proto";
 export interface PeerVersions {
   /** Full semver of the server. */
   readonly server: string;
-  /** Null while the cluster has not decided; on the wire `not_decided`. */
+  /** Null until the cluster version is decided; `not_decided` on the wire. */
   readonly cluster: string | null;
-  /** Null where the member does not say (releases before 3.6). */
+  /** Null if the member does not report it (releases before 3.6). */
   readonly storage: string | null;
-  /** The member says that it is none of Go's: it reads every form of a log entry. */
+  /**
+   * Whether the member identifies itself as Kvorum rather than Go etcd, and so reads every log
+   * entry format.
+   */
   readonly isKvorum?: boolean;
-  /** Of those: it applies requests of the v2 API, which its first release could not. */
+  /** Whether a Kvorum member applies v2 API requests, which the first release could not. */
   readonly appliesV2?: boolean;
 }
 
 export interface PeerHash {
   readonly hash: number;
-  /** Revision of the answering member's header. */
+  /** The revision in the responding member's header. */
   readonly revision: number;
   readonly compactRevision: number;
-  /** 0 where the member does not say. */
+  /** 0 if the member does not report it. */
   readonly hashRevision: number;
 }
 
@@ -33,7 +37,10 @@ export class PeerLease {
   /** Remaining seconds. */
   readonly ttl: number;
   readonly grantedTtl: number;
-  /** Fields `keys` of a LeaseTimeToLiveResponse, one behind the other; of a member, unchecked. */
+  /**
+   * The encoded `keys` fields of a LeaseTimeToLiveResponse, concatenated. Not validated if received
+   * from a peer.
+   */
   readonly packedKeys: Uint8Array;
 
   constructor(lease: Omit<PeerLease, "keys">) {
@@ -43,7 +50,11 @@ export class PeerLease {
     this.packedKeys = lease.packedKeys;
   }
 
-  /** The attached keys, taken apart in one go. @throws DecodeError */
+  /**
+   * Decodes the attached keys without yielding.
+   *
+   * @throws DecodeError
+   */
   get keys(): readonly Uint8Array[] {
     return etcdserverpb.decodeLeaseTimeToLiveResponse(this.packedKeys).keys;
   }
@@ -55,16 +66,18 @@ export interface PeerMembership {
 }
 
 /**
- * Asks the member behind the URLs, one URL after the other until one gives an answer or a verdict;
- * the timeout is for all of them. Rejects with PeerRequestError, or with the member's verdict.
+ * Sends requests to a member, trying its URLs in order until one returns a usable response or a
+ * definitive error. The timeout covers all URLs. Methods reject with PeerRequestError or with the
+ * member's error.
  */
 export interface PeerRequests {
   members(urls: readonly string[], options: RequestLimits): Promise<PeerMembership>;
   versions(urls: readonly string[], options: RequestLimits): Promise<PeerVersions>;
   isDowngradeEnabled(urls: readonly string[], options: RequestLimits): Promise<boolean>;
   /**
-   * Rejects with RequestError MemberNotFound, MemberNotLearner, LearnerNotReady, and Timeout where
-   * the other member's own time ran out. Sent once for each URL. The token says who asks for it.
+   * Promotes a learner. Rejects with RequestError MemberNotFound, MemberNotLearner or
+   * LearnerNotReady, or with Timeout if the other member timed out. The request is sent once per
+   * URL. The token identifies the caller.
    */
   promote(
     urls: readonly string[],
@@ -74,8 +87,8 @@ export interface PeerRequests {
   /** Rejects with RequestError Compacted, FutureRev or ClusterIDMismatch. */
   hashKv(urls: readonly string[], revision: number, options: RequestLimits): Promise<PeerHash>;
   /**
-   * The new TTL in seconds. Rejects with RequestError LeaseNotFound, which is final, and with
-   * NotPrimaryLessor or TimeoutWaitAppliedIndex, after which another try may succeed.
+   * Returns the new TTL in seconds. Rejects with RequestError LeaseNotFound, which is permanent, or
+   * with NotPrimaryLessor or TimeoutWaitAppliedIndex, which are retryable.
    */
   renewLease(urls: readonly string[], id: bigint, options: RequestLimits): Promise<number>;
   /** Rejects like renewLease. */
@@ -84,7 +97,7 @@ export interface PeerRequests {
     request: { readonly id: bigint; readonly keys: boolean },
     options: RequestLimits,
   ): Promise<PeerLease>;
-  /** Closes kept connections. */
+  /** Closes pooled connections. */
   close(): void;
 }
 
@@ -92,10 +105,10 @@ export interface RequestLimits {
   readonly timeoutMs: number;
 }
 
-/** The other member could not be asked or gave no usable answer. */
+/** The other member was unreachable or returned no usable response. */
 export class PeerRequestError extends Error {
   override readonly name = "PeerRequestError";
-  /** HTTP status of the answer; null where there was none. */
+  /** The HTTP status, or null if there was no response. */
   readonly status: number | null;
 
   constructor(message: string, status: number | null = null) {
@@ -104,14 +117,17 @@ export class PeerRequestError extends Error {
   }
 }
 
-/** The answering side. Rejections with a RequestError become the statuses of docs/spec/peer-protocol.md 8. */
+/**
+ * The server side of peer requests. RequestError rejections map to the statuses in
+ * docs/spec/peer-protocol.md 8.
+ */
 export interface PeerServices {
   members(): readonly etcdserverpb.Member[];
   versions(): PeerVersions;
   isDowngradeEnabled(): Promise<boolean>;
-  /** @param token - of the one who asks for it; "" for none */
+  /** @param token - the caller's token, or "" for none */
   promote(id: bigint, token: string): Promise<readonly etcdserverpb.Member[]>;
-  /** The signal is aborted when nobody waits for the hash any more. */
+  /** Computes the hash. The signal is aborted once no caller is waiting for it. */
   hashKv(revision: number, signal?: AbortSignal): Promise<PeerHash>;
   renewLease(id: bigint): Promise<number>;
   timeToLive(request: { readonly id: bigint; readonly keys: boolean }): Promise<PeerLease>;

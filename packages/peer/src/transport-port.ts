@@ -1,92 +1,107 @@
 /**
- * The seam between a member and the network to the other members: what the member asks of a
- * transport, and what a transport tells the member. `HttpTransport` meets it over sockets; the
- * simulator meets it without any. docs/spec/peer-protocol.md 2, 3 and 7.
+ * The interface between a member and the peer network: the member's calls to a transport, and the
+ * transport's callbacks. `HttpTransport` implements it over sockets, and the simulator without
+ * them. See docs/spec/peer-protocol.md 2, 3 and 7.
  *
- * Everything runs on the member's one thread. Nothing here blocks, and nothing throws: what cannot
- * be sent is dropped and reported, because raft recovers from loss.
+ * Everything runs on the member's single thread. Nothing here blocks or throws. A message that
+ * cannot be sent is dropped and reported, because Raft recovers from message loss.
  */
 
 import type { raftpb } from "@kvorum/proto";
 
-/** Carries raft's messages to the other members. */
+/** Sends Raft messages to the other members. */
 export interface PeerTransport {
   /**
-   * Streams and a pipeline to a member; the own id and a known id are no-ops, except that other
-   * URLs replace those of a known one.
+   * Opens streams and a pipeline to a member. Does nothing for the local ID. For a known ID, it
+   * only updates the URLs.
    */
   addPeer(id: bigint, urls: readonly string[]): void;
-  /** Drops what is queued for it and closes its streams; of a snapshot on its way no end is told. */
+  /**
+   * Drops the peer's queued messages and closes its streams. The result of an in-flight snapshot is
+   * not reported.
+   */
   removePeer(id: bigint): void;
-  /** A pipeline only, for an answer to a member that is not (yet) known as one. */
+  /** Adds only a pipeline, for responding to a sender that is not yet known to be a member. */
   addRemote(id: bigint, urls: readonly string[]): void;
 
   /**
-   * Sends messages in order, none of them a MsgSnap. The transport owns them and encodes them
-   * before it returns or keeps them. Those to an unknown target are dropped; a full queue drops
-   * and reports unreachable.
+   * Sends messages in order; none may be a MsgSnap. The transport takes ownership and either
+   * encodes them before returning or retains them. Messages to an unknown target are dropped. If a
+   * queue is full, they are dropped and the peer is reported as unreachable.
    */
   send(messages: readonly raftpb.Message[]): void;
 
   /**
-   * Sends a MsgSnap with its database and calls reportSnapshot (and, on failure,
-   * reportUnreachable) when it has ended. The body is closed exactly once.
+   * Sends a MsgSnap with its database. On completion, calls reportSnapshot, and also
+   * reportUnreachable on failure. The body is closed exactly once.
    */
   sendSnapshot(message: raftpb.Message, body: SnapshotBody): void;
 
   /**
-   * The format in which the member takes databases beside bbolt, as it says when it connects; null
-   * where it names none, as Go members do.
+   * Returns the database format that the member accepts in addition to bbolt, as advertised when it
+   * connects. Returns null if it advertises none, as with Go members.
    */
   snapshotFormatOf(id: bigint): string | null;
 
-  /** Since when the member is connected, monotonic milliseconds; null while it is not. */
+  /**
+   * Returns when the member connected, in monotonic milliseconds, or null if it is disconnected.
+   */
   activeSinceMs(id: bigint): number | null;
 
-  /** Ends all streams and queues; resolves when no socket is left. Nothing is reported after. */
+  /**
+   * Closes all streams and queues, and resolves once all sockets are closed. Nothing is reported
+   * afterwards.
+   */
   stop(): Promise<void>;
 }
 
-/** A database file on its way out. */
+/** An outgoing database file. */
 export interface SnapshotBody {
   readonly sizeBytes: number;
-  /** Absent: a bbolt file, which every member takes. */
+  /** The database format. If absent, it is bbolt, which every member accepts. */
   readonly format?: string;
   read(offset: number, length: number): Uint8Array;
   close(): void;
 }
 
-/** A database file on its way in. */
+/** An incoming database file. */
 export interface SnapshotSink {
-  /** The bytes are valid only during the call. Throws where the disk refuses them. */
+  /** Writes a chunk, which is valid only during the call. Throws if the disk write fails. */
   write(chunk: Uint8Array): void;
   /**
-   * The body is complete. Resolves when the database is checked and durable and raft has taken the
-   * message; rejects with a SnapshotRefused, or with the disk's error, and nothing is left behind.
+   * Called when the body is complete. Resolves once the database is verified and durable and Raft
+   * has accepted the message. Otherwise cleans up and rejects with SnapshotRefused or the disk
+   * error.
    */
   finish(): Promise<void>;
-  /** The body broke off; nothing is left behind. */
+  /** Called if the body was truncated. Discards everything received. */
   abort(): void;
 }
 
-/** The member's side: what a transport calls. */
+/** The member's callbacks, which a transport invokes. */
 export interface PeerReceiver {
-  /** Messages for raft, in the order of their channel; never a MsgSnap, never a link heartbeat. */
+  /**
+   * Delivers Raft messages in the order of their channel. Never includes a MsgSnap or a link
+   * heartbeat.
+   */
   receive(messages: readonly raftpb.Message[]): void;
   /**
-   * A snapshot begins to arrive. Throws SnapshotRefused where it cannot be taken now.
-   * @param format - of the database; null: bbolt.
+   * Starts receiving a snapshot. Throws SnapshotRefused if it cannot be accepted now.
+   * @param format - the database format; null for bbolt.
    */
   openSnapshot(message: raftpb.Message, format: string | null): SnapshotSink;
-  /** The member was removed for good: its streams get 410, its messages are refused. */
+  /**
+   * Whether the member was permanently removed. If so, its streams get 410 and its messages are
+   * rejected.
+   */
   isRemoved(id: bigint): boolean;
   reportUnreachable(id: bigint): void;
   reportSnapshot(id: bigint, outcome: "finish" | "failure"): void;
-  /** A peer says that this member has been removed for good. */
+  /** Called when a peer reports that this member has been permanently removed. */
   removedFromCluster(): void;
 }
 
-/** Why a snapshot is not taken; the text goes to the sender. */
+/** Thrown to reject a snapshot. The error message is returned to the sender. */
 export class SnapshotRefused extends Error {
   override readonly name = "SnapshotRefused";
 }

@@ -26,11 +26,11 @@ import { registerWatch } from "./watch/watch-stream.ts";
 
 export interface GrpcProxyOptions {
   readonly source: EndpointSource;
-  /** What the source gave just now. */
+  /** The initial endpoints, as resolved from `source`. */
   readonly endpoints: readonly string[];
-  /** 0: the cluster is not asked for its members. */
+  /** How often to fetch the member list from the cluster; 0 to disable. */
   readonly endpointsSyncIntervalMs: number;
-  /** Towards the cluster; null: plain. */
+  /** TLS settings for connections to the cluster; null for plaintext. */
   readonly tls: ReadTls | null;
   readonly keepaliveTimeMs: number;
   readonly keepaliveTimeoutMs: number;
@@ -38,18 +38,24 @@ export interface GrpcProxyOptions {
   readonly maxReceiveBytes: number;
   readonly namespace: string;
   readonly isOrdered: boolean;
-  /** Where the cluster holds which proxy owns which keys; "": none owns any. */
+  /**
+   * The key prefix under which the cluster records which proxy owns which keys; "" disables
+   * leasing.
+   */
   readonly leasingPrefix: string;
-  /** What clients are told as the address of a member; "" shows them the cluster's members. */
+  /**
+   * The URL that is advertised to clients as a member's address. If "", clients see the cluster's
+   * members.
+   */
   readonly advertiseClientUrl: string;
-  /** For the check of the own address. */
+  /** TLS settings for the health check of the proxy's own address. */
   readonly ownTls: ReadTls | null;
   readonly hostName: string;
   /** "" for none. */
   readonly resolverPrefix: string;
   readonly resolverTtlSeconds: number;
   readonly http2: Partial<Http2Limits>;
-  /** Writes a line for each call. */
+  /** Whether to log each call. */
   readonly logsCalls: boolean;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -144,7 +150,7 @@ export class GrpcProxy {
   async close(): Promise<void> {
     this.#follower?.stop();
     await this.#registration?.close().catch(() => {
-      // Without the cluster its lease runs out.
+      // If the cluster is unreachable, the registration's lease expires instead.
     });
     await this.leasing?.close();
     this.hub.close();

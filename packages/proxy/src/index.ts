@@ -1,4 +1,4 @@
-/** What stands between clients and a cluster: `etcd gateway` and `etcd grpc-proxy`. */
+/** Proxies between clients and a cluster: `etcd gateway` and `etcd grpc-proxy`. */
 export type { ProxyProcess, ServeProfile } from "./command/process-port.ts";
 export { run } from "./command/run.ts";
 export {

@@ -1,13 +1,13 @@
 /**
- * How a proxy gets its listeners: whoever runs it brings them, with the TLS that members of this
- * project serve, so that there is one of each.
+ * The listener interface of a proxy. The caller supplies the implementation, so that proxies and
+ * members share one listener and TLS implementation.
  */
 
 import type { Server as HttpServer } from "node:http";
 import type { Http2Server } from "@kvorum/http2";
 import type { Logger } from "@kvorum/telemetry";
 
-/** TLS towards clients, as the flags have it. */
+/** TLS settings for client connections, as given by the flags. */
 export interface ListenTls {
   readonly certFile: string;
   readonly keyFile: string;
@@ -17,24 +17,24 @@ export interface ListenTls {
   readonly selfSignedCertValidityYears: number;
   readonly cipherSuites: readonly string[];
   readonly minVersion: "TLS1.2" | "TLS1.3";
-  /** Null: the highest there is. */
+  /** Null for the highest supported version. */
   readonly maxVersion: "TLS1.2" | "TLS1.3" | null;
-  /** Where a certificate of its own making is kept. */
+  /** The directory in which a self-signed certificate is stored. */
   readonly dataDir: string;
 }
 
 export interface ProxyListener {
   readonly port: number;
-  /** Connections wait until then. */
+  /** Starts serving. Connections wait until this is called. */
   serve(servers: { readonly http2: Http2Server | null; readonly http: HttpServer | null }): void;
   close(): Promise<void>;
 }
 
-/** @throws the system's error, or one that names the file that cannot be used. */
+/** @throws the system error, or an error that names the unusable file. */
 export type Listen = (options: {
   /** `host:port` */
   readonly address: string;
-  /** Null: plain. */
+  /** Null for plaintext. */
   readonly tls: ListenTls | null;
   readonly log: Logger;
 }) => Promise<ProxyListener>;

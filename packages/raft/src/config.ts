@@ -1,6 +1,6 @@
 /**
- * The knobs of a member, their meaning, and one function that checks them all.
- * docs/spec/raft.md 3, where etcd's own names and values stand.
+ * Raft configuration options and their validation. See docs/spec/raft.md 3 for etcd's names and
+ * values.
  */
 
 import { assert } from "@kvorum/base";
@@ -9,68 +9,91 @@ import { DEFAULT_MAX_INFLIGHT_MESSAGES, DEFAULT_MAX_MESSAGE_BYTES } from "./limi
 import { isLocalThread, NONE } from "./messages.ts";
 import type { Storage } from "./storage.ts";
 
-/** How a leader makes sure that it still leads before it answers a read. */
+/** How a leader confirms its leadership before it serves a read. */
 export type ReadOnlyOption =
-  /** Ask a quorum. */
+  /** Confirm with a quorum. */
   | "safe"
-  /** Trust its lease, which bounded clock drift must justify; needs checkQuorum. */
+  /** Rely on the leader lease. Assumes bounded clock drift and requires checkQuorum. */
   | "lease-based";
 
 export interface RaftConfig {
-  /** The local member: not zero, not one of the two local threads. */
+  /** The local member's id. Must not be zero or one of the two reserved local thread ids. */
   readonly id: bigint;
   readonly storage: Storage;
-  /** A uniform integer in [0, bound). The only randomness: it spreads election timeouts. */
+  /**
+   * Returns a uniform integer in [0, bound). The only source of randomness, used to randomize
+   * election timeouts.
+   */
   readonly draw: (bound: number) => number;
-  /** Ticks without a word from a leader before an election, at least; more than a heartbeat. */
+  /**
+   * Minimum number of ticks without a message from the leader before an election starts. Must
+   * exceed heartbeatTicks.
+   */
   readonly electionTicks: number;
   /** Ticks between heartbeats of a leader; at least 1. */
   readonly heartbeatTicks: number;
-  /** Applied index at restart: entries up to it are not handed out again. 0: from the snapshot. */
+  /**
+   * Applied index at restart. Entries up to it are not returned for applying again. 0 means the
+   * snapshot's index.
+   */
   readonly applied?: number;
-  /** Encoded bytes of entries in one append; 0: one entry each. */
+  /** Maximum encoded size of the entries in one append, in bytes. 0 means one entry per append. */
   readonly maxMessageBytes?: number;
-  /** Encoded bytes handed out for application and not acknowledged; 0: as maxMessageBytes. */
+  /**
+   * Maximum encoded bytes of entries returned for applying but not yet acknowledged. 0 means
+   * maxMessageBytes.
+   */
   readonly maxApplyingBytes?: number;
   /**
-   * Payload bytes of a leader's uncommitted tail; 0: unlimited. Beyond it proposals are dropped.
+   * Maximum payload bytes in a leader's uncommitted tail. Proposals above it are dropped. 0 means
+   * unlimited.
    */
   readonly maxUncommittedBytes?: number;
-  /** Unacknowledged appends for each follower; at least 1. */
+  /** Maximum number of in-flight appends per follower. Must be at least 1. */
   readonly maxInflightMessages?: number;
-  /** Payload bytes of those; 0: unlimited, else at least maxMessageBytes. */
+  /**
+   * Maximum payload bytes of in-flight appends per follower. Must be 0 (unlimited) or at least
+   * maxMessageBytes.
+   */
   readonly maxInflightBytes?: number;
-  /** A leader without contact to a quorum steps down, and followers protect a live leader. */
+  /**
+   * Whether a leader steps down if it loses contact with a quorum, and followers ignore vote
+   * requests while they have a live leader.
+   */
   readonly checkQuorum?: boolean;
-  /** Elections begin with a poll that disturbs nobody. */
+  /** Whether elections start with a pre-vote phase, which does not disrupt other members. */
   readonly preVote?: boolean;
   /**
-   * A member gives up its own poll for that of an equally fit one with a higher id. Two survivors
-   * that time out within a round trip would else split the votes, and elect nobody for a timeout.
+   * Whether a pre-candidate abandons its pre-vote in favour of an equally eligible one with a
+   * higher id. Otherwise, two surviving members that time out within one round trip split the vote,
+   * and no leader is elected for another timeout.
    */
   readonly yieldPreVotes?: boolean;
   readonly readOnly?: ReadOnlyOption;
-  /** A follower drops proposals instead of passing them to the leader. */
+  /** Whether a follower drops proposals instead of forwarding them to the leader. */
   readonly disableProposalForwarding?: boolean;
   /** Conf changes are not checked when proposed. */
   readonly disableConfChangeValidation?: boolean;
   /**
-   * A leader asks for no answer to an append that only tells the commit index, where the answer
-   * would be no news. Followers that do not know this answer all the same.
+   * Whether a leader suppresses the response to an append that only carries the commit index, if
+   * the response would add no information. Followers without support for this still respond.
    */
   readonly quietCommits?: boolean;
-  /** A leader that leaves the voters steps down at once. */
+  /** Whether a leader steps down immediately when it is no longer a voter. */
   readonly stepDownOnRemoval?: boolean;
-  /** Storage works in its own time and answers by messages; see Ready. */
+  /** Whether storage writes are asynchronous and acknowledged by messages. See Ready. */
   readonly asyncStorageWrites?: boolean;
-  /** Where the core tells what happens; nothing is lost without it. */
+  /** Receives the core's events. Optional; the core behaves the same without it. */
   readonly events?: EventSink;
 }
 
-/** Every knob with its value; zeros that mean "unlimited" or "as another" are resolved. */
+/**
+ * A RaftConfig with all defaults filled in, and with zeros that mean "unlimited" or "same as
+ * another option" resolved.
+ */
 export interface ResolvedConfig extends Required<RaftConfig> {}
 
-/** Checks the relations between the knobs; a violation is an assertion. */
+/** Fills in defaults and validates the options. Throws an AssertionError if they are invalid. */
 export function resolveConfig(config: RaftConfig): ResolvedConfig {
   const maxMessageBytes = config.maxMessageBytes ?? DEFAULT_MAX_MESSAGE_BYTES;
   const resolved: ResolvedConfig = {

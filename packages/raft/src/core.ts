@@ -1,12 +1,13 @@
 /**
- * The state of a member and the transitions that every role shares: reset, change of role,
- * sending, appending, committing. What a message does in which role is decided in step.ts and the
- * files that it calls; they all work on this one object, which nothing outside the package sees.
- * docs/spec/raft.md 4, 6.3, 10.6 and 10.7.
+ * A member's Raft state and the transitions shared by all roles: reset, role change, send, append
+ * and commit. Per-role message handling is in step.ts and the files that it calls. They all operate
+ * on this object, which is private to the package. docs/spec/raft.md 4, 6.3, 10.6 and 10.7.
  *
- * Invariants (checked by testing/invariants.ts after every step of every test): leader implies
- * lead = self and vote = self; candidates know no leader; `messages` never holds a promise that
- * needs durability, `messagesAfterAppend` holds nothing else.
+ * Invariants (checked by testing/invariants.ts after every step of every test):
+ * - A leader has lead = self and vote = self.
+ * - A candidate has no known leader.
+ * - Messages that require durability are never in `messages`, and `messagesAfterAppend` holds only
+ *   those.
  */
 
 import { AssertionError, assert } from "@kvorum/base";
@@ -36,7 +37,7 @@ import { ProgressTracker } from "./tracker/progress-tracker.ts";
 /** A read that the local application may serve once it has applied `index`. */
 export interface ReadState {
   readonly index: number;
-  /** The context given with the request, byte for byte. */
+  /** The request's context, unchanged. */
   readonly context: Uint8Array;
 }
 
@@ -50,7 +51,7 @@ export class Core {
   term = 0;
   vote = NONE;
   role: Role = "follower";
-  /** The known leader of the term, or none; never another than none on candidates. */
+  /** The known leader of the current term, or NONE. Always NONE on a candidate. */
   lead = NONE;
   isLearner = false;
 
@@ -58,9 +59,9 @@ export class Core {
   heartbeatElapsed = 0;
   randomizedElectionTimeout = 0;
 
-  /** Leader only: the target of a transfer of leadership in progress. */
+  /** Leader only: the target of the leadership transfer in progress. */
   leadTransferee = NONE;
-  /** Leader only: no conf change that may be unapplied has a higher index. */
+  /** Leader only: upper bound on the index of any unapplied conf change. */
   pendingConfIndex = 0;
   /** Leader only: payload bytes appended and not known to be applied. */
   uncommittedBytes = 0;
@@ -68,12 +69,12 @@ export class Core {
   readonly reads = new ReadQueue();
   /** Reads that arrived before the first commit of the term; they survive a change of role. */
   parkedReads: Message[] = [];
-  /** Answered local reads, taken by the next Ready. */
+  /** Confirmed local reads, consumed by the next Ready. */
   readStates: ReadState[] = [];
 
-  /** What may leave at once. */
+  /** Messages that can be sent immediately. */
   messages: Message[] = [];
-  /** Promises that may leave only after everything appended so far is durable. */
+  /** Responses that may be sent only after everything appended so far is durable. */
   messagesAfterAppend: Message[] = [];
 
   constructor(config: RaftConfig) {
@@ -126,7 +127,7 @@ export class Core {
     if (applied > 0) log.appliedTo(applied, 0);
   }
 
-  /** What the progress of a member that joins now starts with. */
+  /** Returns the initial progress values for a member that is added now. */
   newMember(): NewMember {
     return {
       lastIndex: this.log.lastIndex(),
@@ -193,7 +194,7 @@ export class Core {
     this.events.event({ kind: "became-candidate", id: this.id, term: this.term });
   }
 
-  /** Asks around without touching term, vote or timers. */
+  /** Enters the pre-vote phase without changing the term, the vote or the timers. */
   becomePreCandidate(): void {
     assert(this.role !== "leader", "invalid transition: leader to pre-candidate");
     this.tracker.clearVotes();
@@ -211,7 +212,8 @@ export class Core {
     this.role = "leader";
     self.becomeReplicate();
     self.recentActive = true;
-    // Conf changes of earlier terms may be in the log, nobody knows how many: guard all of it.
+    // The log may hold any number of conf changes from earlier terms, so treat all of it as
+    // pending.
     this.pendingConfIndex = this.log.lastIndex();
     const isAppended = this.appendEntries([createEntry(EntryType.EntryNormal, null)]);
     assert(isAppended, "the empty entry of a new leader is never refused");
@@ -224,7 +226,10 @@ export class Core {
 
   // Sending
 
-  /** Queues a message, filling in sender and term. The message must be fresh: it is kept. */
+  /**
+   * Queues a message and fills in its sender and term. Takes ownership, so the message must be
+   * newly created.
+   */
   send(message: Message): void {
     if (message.from === NONE) message.from = this.id;
     const { type } = message;
@@ -234,7 +239,7 @@ export class Core {
       type === MessageType.MsgPreVote ||
       type === MessageType.MsgPreVoteResp
     ) {
-      // The term asked for may be another than the own one, so that the caller says it.
+      // The caller sets the term, because it may differ from the local term.
       if (message.term === 0) throw new AssertionError("a vote message needs a term");
     } else {
       if (message.term !== 0) throw new AssertionError("only vote messages come with a term");
@@ -250,11 +255,11 @@ export class Core {
     this.messages.push(message);
   }
 
-  // The log of a leader
+  // Leader log
 
   /**
-   * Appends entries of this term, giving them term and index in place: they must be this core's
-   * own. False, and nothing changes, if the uncommitted tail would grow too large.
+   * Appends entries in the current term. Sets their term and index in place, so this core must own
+   * them. Returns false and changes nothing if the uncommitted tail would exceed its limit.
    */
   appendEntries(entries: Entry[]): boolean {
     const payloadBytes = payloadSizeBytes(entries);
@@ -288,8 +293,9 @@ export class Core {
   }
 
   /**
-   * Commits what a quorum holds, provided that it ends in an entry of this term: entries of
-   * earlier terms are committed only by one of this term behind them (section 3.6.2 of the thesis).
+   * Advances the commit index to the quorum's match index if that entry is from the current term.
+   * Entries from earlier terms are committed only indirectly, by a later entry of the current term
+   * (section 3.6.2 of the thesis).
    */
   maybeCommit(): boolean {
     const { log } = this;

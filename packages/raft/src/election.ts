@@ -1,6 +1,5 @@
 /**
- * Elections: campaigning, answering vote requests, counting answers.
- * docs/spec/raft.md 8.1 to 8.7.
+ * Elections: campaigning, handling vote requests and counting votes. docs/spec/raft.md 8.1 to 8.7.
  */
 
 import { latin1ToBytes } from "@kvorum/base";
@@ -11,10 +10,16 @@ import { createMessage, type Message, MessageType, NONE } from "./messages.ts";
 import { broadcastAppend } from "./sending.ts";
 import { allVoters } from "./tracker/configuration.ts";
 
-/** pre-election: a poll first. transfer: on behalf of the leader, past every lease. */
+/**
+ * The kind of campaign. "pre-election" runs a pre-vote first. "transfer" is requested by the leader
+ * and bypasses leader leases.
+ */
 export type Campaign = "pre-election" | "election" | "transfer";
 
-/** Carried by the vote requests of a transfer. Shared by all of them, and never written to. */
+/**
+ * Context of the vote requests in a leadership transfer. Shared between messages and never
+ * modified.
+ */
 const TRANSFER_CONTEXT = latin1ToBytes("CampaignTransfer");
 
 /** True if a vote request bypasses leases, since the leader itself asked for the election. */
@@ -27,7 +32,10 @@ export function isForced(message: Message): boolean {
   );
 }
 
-/** Campaigns unless something forbids it. */
+/**
+ * Starts a campaign unless this member is the leader, is not promotable, or has a committed but
+ * unapplied conf change.
+ */
 export function maybeCampaign(core: Core, kind: Campaign): void {
   const { events, id, term } = core;
   if (core.role === "leader") {
@@ -38,7 +46,7 @@ export function maybeCampaign(core: Core, kind: Campaign): void {
     events.event({ kind: "campaign-unpromotable", id });
     return;
   }
-  // A configuration that is committed but not in force yet could elect a second leader.
+  // Campaigning with a committed but unapplied conf change could elect a second leader.
   const range = { to: core.log.committed, pageBytes: core.config.maxApplyingBytes };
   if (core.log.hasUnapplied(isConfChangeEntry, range)) {
     events.event({ kind: "campaign-pending-conf-change", id, term });
@@ -57,7 +65,7 @@ function campaign(core: Core, kind: Campaign): void {
   const last = lastPosition(core);
   for (const to of allVoters(core.tracker.configuration)) {
     if (to === core.id) {
-      // The own vote counts when it is durable, like any other.
+      // Like any other vote, the local vote is counted only once it is durable.
       const vote = createMessage(responseType(type), to);
       vote.term = term;
       core.send(vote);
@@ -74,8 +82,8 @@ function campaign(core: Core, kind: Campaign): void {
 }
 
 /**
- * True if a vote request of a higher term must be ignored altogether, because a live leader is
- * known: a member that was cut off, or removed, must not depose it.
+ * Whether to ignore a vote request with a higher term because a live leader is known. This stops a
+ * partitioned or removed member from deposing the leader.
  */
 export function isHeldByLease(core: Core, message: Message): boolean {
   const { checkQuorum, electionTicks } = core.config;
@@ -93,7 +101,9 @@ export function isHeldByLease(core: Core, message: Message): boolean {
   return true;
 }
 
-/** Answers a vote or pre-vote request, in any role, learners and strangers included. */
+/**
+ * Responds to a vote or pre-vote request. Runs in any role, including on learners and non-members.
+ */
 export function handleVoteRequest(core: Core, message: Message): void {
   const isPoll = message.type === MessageType.MsgPreVote;
   const canVote =
@@ -113,7 +123,7 @@ export function handleVoteRequest(core: Core, message: Message): void {
     term: core.term,
   });
   const answer = createMessage(responseType(message.type), message.from);
-  // A poll is about the term after; its grant would look stale with the local one.
+  // A pre-vote is for the next term. With the local term, the grant would look stale.
   answer.term = message.term;
   core.send(answer);
   if (!isPoll) {
@@ -121,15 +131,18 @@ export function handleVoteRequest(core: Core, message: Message): void {
     core.vote = message.from;
     return;
   }
-  // Two polls that grant each other would end in two candidates, and a split vote. A poll is worth
-  // nothing yet, so that giving it up touches no promise.
+  // Two pre-candidates that grant each other's pre-votes would both become candidates and split the
+  // vote. A pre-vote is not binding, so it is safe to abandon.
   if (core.config.yieldPreVotes && core.role === "pre-candidate" && message.from > core.id) {
     core.events.event({ kind: "poll-yielded", id: core.id, to: message.from, term: core.term });
     core.becomeFollower(core.term, NONE);
   }
 }
 
-/** A refusal carries the local term, so that whoever lags behind learns it. */
+/**
+ * Rejects a vote request. The rejection carries the local term, so that a lagging candidate learns
+ * it.
+ */
 export function refuseVote(core: Core, message: Message): void {
   core.events.event({
     kind: "vote-refused",
@@ -139,7 +152,7 @@ export function refuseVote(core: Core, message: Message): void {
     message,
     term: core.term,
   });
-  // A member that has never been in a term has none to tell; the candidate asks again.
+  // At term 0 there is no term to report. The candidate will retry.
   if (core.term === 0) return;
   const answer = createMessage(responseType(message.type), message.from);
   answer.term = core.term;
@@ -147,7 +160,7 @@ export function refuseVote(core: Core, message: Message): void {
   core.send(answer);
 }
 
-/** An answer to the request that this candidate sent. */
+/** Handles a response to this candidate's vote or pre-vote request. */
 export function handleVoteResponse(core: Core, message: Message): void {
   const { events, id, tracker } = core;
   const { type, from } = message;
@@ -173,7 +186,7 @@ export function handleVoteResponse(core: Core, message: Message): void {
   }
 }
 
-/** A leader that has not heard from a quorum for an election timeout steps down. */
+/** Makes the leader step down if a quorum has not been active within an election timeout. */
 export function checkQuorum(core: Core): void {
   const { tracker } = core;
   if (!tracker.isQuorumActive()) {

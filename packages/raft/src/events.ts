@@ -1,10 +1,11 @@
 /**
- * What the core tells about itself: typed events to one sink, with the level and the wording of
- * etcd's log lines as one rendering of them. docs/spec/raft-scripts.md 8 for the
- * lines that the upstream data show; the wording of the others is ours.
+ * Typed events that the core emits to a single sink, and their rendering with the levels and
+ * wording of etcd's log lines. See docs/spec/raft-scripts.md 8 for the lines that appear in
+ * upstream test data. The wording of the other lines is Kvorum's.
  *
- * Events are raised where they happen and in that order. Objects in an event are live: a sink that
- * keeps one renders or copies it before it returns. A sink must not call back into the core.
+ * Events are emitted synchronously and in order. They reference live objects, so a sink that
+ * retains an event must render or copy it before returning. A sink must not call back into the
+ * core.
  */
 
 import { renderConfChange } from "./confchange/conf-change-text.ts";
@@ -21,7 +22,7 @@ import { type Progress, renderProgress } from "./tracker/progress.ts";
 
 export type EventLevel = "debug" | "info" | "warn" | "error";
 
-/** What events say of the log. */
+/** The log state exposed to events. */
 export interface LogState {
   readonly committed: number;
   readonly applied: number;
@@ -190,7 +191,10 @@ export interface EventSink {
 
 export const NO_EVENTS: EventSink = { event: () => {} };
 
-/** debug: normal flow. info: rare and worth keeping. warn: likely trouble. error: misuse. */
+/**
+ * Log level of each event: debug for normal operation, info for rare events worth keeping, warn for
+ * likely problems, error for misuse.
+ */
 export const eventLevels: { readonly [Kind in EventKind]: EventLevel } = {
   "configuration-switched": "info",
   "became-follower": "info",

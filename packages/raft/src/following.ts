@@ -1,6 +1,6 @@
 /**
- * How a follower takes what a leader sends: appends, heartbeats, snapshots.
- * docs/spec/raft.md 9.6, 9.7 and 12S.2 to 12S.5.
+ * Follower handling of appends, heartbeats and snapshots from the leader. docs/spec/raft.md 9.6,
+ * 9.7 and 12S.2 to 12S.5.
  */
 
 import { isConfChangeEntry } from "./confchange/conf-change.ts";
@@ -21,23 +21,24 @@ import { EMPTY_CONFIGURATION } from "./tracker/configuration.ts";
 export function handleAppend(core: Core, message: Message): void {
   const { log, events, id } = core;
   if (message.index < log.committed) {
-    // What is committed is settled; tell the leader where to go on.
+    // Committed entries cannot change. Report the commit index so that the leader resumes from
+    // there.
     acknowledge(core, message.from, log.committed);
     return;
   }
   const previous = { index: message.index, term: message.logTerm };
   const lastMatching = log.maybeAppend(previous, message.entries);
   if (lastMatching !== -1) {
-    // Not beyond what this message proves to match: the rest of the log may be another leader's.
+    // Commit only what this message proves to match. Later entries may be from another leader.
     log.commitTo(Math.min(message.commit, lastMatching));
-    // An append with this mark wants to hear of a rejection only.
+    // `reject` on an append means that the leader wants a response only for a rejection.
     if (!message.reject) acknowledge(core, message.from, lastMatching);
     return;
   }
   const existing = log.term(message.index);
   const term = typeof existing === "number" ? existing : 0;
   events.event({ kind: "append-rejected", id, term, message });
-  // The leader skips every term of its own log that this one cannot hold any more.
+  // The hint lets the leader skip all terms in its log that cannot match this log.
   const hint = log.findByTerm({
     index: Math.min(message.index, log.lastIndex()),
     term: message.logTerm,
@@ -69,7 +70,10 @@ export function handleSnapshot(core: Core, message: Message): void {
   }
 }
 
-/** Replaces log and configuration by those of a snapshot. False if it is of no use here. */
+/**
+ * Replaces the log and configuration with the snapshot's. Returns false if the snapshot was not
+ * installed.
+ */
 function restore(core: Core, snapshot: Snapshot): boolean {
   const { log, events, id } = core;
   const index = snapshotIndex(snapshot);
@@ -95,8 +99,8 @@ function restore(core: Core, snapshot: Snapshot): boolean {
     events.event({ kind: "snapshot-fast-forwarded", id, commit: log.committed, snapshot });
     return false;
   }
-  // The application is about to apply a conf change that the snapshot contains already: it would
-  // hit the snapshot's configuration. The leader will try again.
+  // The application is about to apply a conf change that the snapshot already includes, and would
+  // apply it to the snapshot's configuration. The leader will retry.
   const range = { to: log.applying, pageBytes: core.config.maxApplyingBytes };
   if (log.unstable.snapshot === null && log.hasUnapplied(isConfChangeEntry, range)) {
     events.event({ kind: "snapshot-deferred", id, commit: log.committed, snapshot });

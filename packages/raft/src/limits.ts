@@ -1,17 +1,17 @@
 /**
- * Bounds of the core. The knobs that bound flow are in RaftConfig, with these defaults, which are
- * what an etcd member uses; the others are fixed.
+ * Limits of the Raft core. Flow-control limits are configurable in RaftConfig and default to the
+ * values that an etcd member uses. The others are fixed.
  */
 
-/** Encoded bytes of entries in one append. At the limit the rest goes into the next message. */
+/** Maximum encoded bytes of entries in one append. Remaining entries go into the next message. */
 export const DEFAULT_MAX_MESSAGE_BYTES = 1024 * 1024;
 
-/** Appends on their way to one follower. At the limit entries wait for an acknowledgement. */
+/** Maximum in-flight appends per follower. At the limit, entries wait for an acknowledgement. */
 export const DEFAULT_MAX_INFLIGHT_MESSAGES = 512;
 
 /**
- * Reads that wait for the leader's first commit, and reads that wait for a quorum, each. A leader
- * cut off from its peers would gather them without end. At the limit a read is dropped, as any
- * lost message is: whoever asked for it asks again.
+ * Maximum number of pending reads, applied separately to reads waiting for the leader's first
+ * commit and reads waiting for a quorum. Without it, a partitioned leader would accumulate reads
+ * without bound. At the limit, a read is dropped like a lost message, and the requester retries.
  */
 export const MAX_WAITING_READS = 65_536;

@@ -1,9 +1,9 @@
 /**
- * The log of a member: the part in storage, the unstable part in front of it, and how far it is
- * committed, handed out for application, and applied. docs/spec/raft.md 9.
+ * A member's Raft log: the entries in storage, the unstable entries that follow them, and the
+ * committed, applying and applied indexes. docs/spec/raft.md 9.
  *
- * Invariants: applied <= applying <= committed <= lastIndex(), and the dummy of storage is at or
- * below committed. Committed entries are never replaced; asking for that is an assertion.
+ * Invariants: applied <= applying <= committed <= lastIndex(), and the storage's dummy entry is at
+ * or below committed. An attempt to replace a committed entry throws an AssertionError.
  */
 
 import { AssertionError, assert } from "@kvorum/base";
@@ -24,17 +24,17 @@ const NO_ENTRIES: readonly Entry[] = [];
 export class RaftLog {
   readonly storage: Storage;
   readonly unstable: Unstable;
-  /** Known to be held by a quorum. */
+  /** Highest index known to be stored on a quorum. */
   committed: number;
-  /** Handed out for application. */
+  /** Highest index handed to the application to apply. */
   applying: number;
-  /** Application was acknowledged. */
+  /** Highest index that the application has acknowledged as applied. */
   applied: number;
   readonly #maxApplyingBytes: number;
-  /** Only what is stable locally is handed out for application. */
+  /** Whether only locally durable entries may be applied. */
   readonly #onlyStable: boolean;
   readonly #events: EventSink;
-  /** Encoded size of what is handed out and not yet acknowledged. */
+  /** Encoded size of the entries being applied and not yet acknowledged. */
   #applyingBytes = 0;
   #isApplyingPaused = false;
 
@@ -80,15 +80,15 @@ export class RaftLog {
     return this.term(at.index) === at.term;
   }
 
-  /** True if a log that ends there is at least as fresh as this one. */
+  /** Whether a log that ends at `last` is at least as up to date as this one. */
   isUpToDate(last: { readonly index: number; readonly term: number }): boolean {
     const ownTerm = this.lastTerm();
     return last.term > ownTerm || (last.term === ownTerm && last.index >= this.lastIndex());
   }
 
   /**
-   * Takes over a leader's entries behind a previous position. The new last index of what matches
-   * now, or -1 if the previous position does not match. Entries that match are left alone.
+   * Appends a leader's entries after `previous`, skipping those that already match. Returns the
+   * last index now known to match, or -1 if `previous` does not match.
    */
   maybeAppend(
     previous: { readonly index: number; readonly term: number },
@@ -118,12 +118,15 @@ export class RaftLog {
     this.unstable.append(entries, start);
   }
 
-  /** Position in the list of the first entry that this log does not hold; its length if none. */
+  /**
+   * Returns the position in `entries` of the first entry that is not in this log, or
+   * `entries.length` if there is none.
+   */
   #findConflict(entries: readonly Entry[]): number {
     const lastIndex = this.lastIndex();
     for (let i = 0; i < entries.length; i++) {
       const { Index: index, Term: term } = entries[i]!;
-      // Beyond the last index nothing can match: the usual case, and it needs no look-up.
+      // Common case: an entry past the last index cannot match, so skip the lookup.
       if (index > lastIndex) return i;
       const existing = this.term(index);
       if (existing === term) continue;
@@ -139,8 +142,9 @@ export class RaftLog {
   }
 
   /**
-   * The highest index at or below `from.index` whose term is at most `from.term`, where the logs
-   * may meet. A position of unknown term ends the search; its term is then 0.
+   * Returns the highest index at or below `from.index` whose term is at most `from.term`, which is
+   * where the logs may match. The search stops at an index whose term is unknown and returns it
+   * with term 0.
    */
   findByTerm(from: { readonly index: number; readonly term: number }): {
     index: number;
@@ -178,7 +182,7 @@ export class RaftLog {
     this.#isApplyingPaused = this.#applyingBytes >= this.#maxApplyingBytes;
   }
 
-  /** Entries that may be applied next, as many as the cap on bytes allows. */
+  /** Returns the next entries to apply, up to the byte limit. */
   nextCommitted(): readonly Entry[] {
     if (!this.hasNextCommitted()) return NO_ENTRIES;
     const entries = this.slice({
@@ -195,13 +199,13 @@ export class RaftLog {
   hasNextCommitted(): boolean {
     return (
       !this.#isApplyingPaused &&
-      // A snapshot that waits must be applied before anything behind it.
+      // A pending snapshot must be applied before any later entries.
       this.unstable.snapshot === null &&
       this.applying < this.#maxAppliable()
     );
   }
 
-  /** The entries that nextCommitted() gave were handed out. */
+  /** Records that the entries from nextCommitted() were handed to the application. */
   acceptApplying(entries: readonly Entry[]): void {
     const index = entries[entries.length - 1]!.Index;
     if (index > this.committed) {
@@ -209,7 +213,7 @@ export class RaftLog {
     }
     this.applying = index;
     this.#applyingBytes += entriesSizeBytes(entries);
-    // A batch that was cut short leaves less room than one entry needs: wait for the answer.
+    // If the batch was truncated, the next entry does not fit, so pause until the acknowledgement.
     this.#isApplyingPaused =
       this.#applyingBytes >= this.#maxApplyingBytes || index < this.#maxAppliable();
   }
@@ -218,26 +222,29 @@ export class RaftLog {
     this.unstable.stableTo(at);
   }
 
-  /** Starts over from a snapshot that was received; it counts as committed, not as applied. */
+  /** Resets the log to a received snapshot, which is then committed but not yet applied. */
   restore(snapshot: Snapshot): void {
     this.#events.event({ kind: "log-restore-starts", log: this, snapshot });
     this.committed = snapshotIndex(snapshot);
     this.unstable.restore(snapshot);
   }
 
-  /** The unstable snapshot if there is one, else the one that storage offers. */
+  /** Returns the unstable snapshot if there is one, otherwise the snapshot from storage. */
   snapshot(): Snapshot | "temporarily-unavailable" {
     return this.unstable.snapshot ?? this.storage.snapshot();
   }
 
-  /** Entries from `index` to the end, cut at `maxBytes`. */
+  /** Returns the entries from `index` to the end, limited to `maxBytes`. */
   entriesFrom(index: number, maxBytes: number): readonly Entry[] | LogGap {
     const lastIndex = this.lastIndex();
     if (index > lastIndex) return NO_ENTRIES;
     return this.slice({ from: index, to: lastIndex + 1, maxBytes });
   }
 
-  /** Entries `from` to `to` (exclusive), at least one, cut before they exceed `maxBytes`. */
+  /**
+   * Returns the entries from `from` to `to` (exclusive), limited to `maxBytes`. A non-empty range
+   * yields at least one entry.
+   */
   slice(range: {
     readonly from: number;
     readonly to: number;
@@ -259,7 +266,7 @@ export class RaftLog {
       if (stable === "compacted") return stable;
       throw new AssertionError(`entries [${from}:${stableEnd}) are unavailable from storage`);
     }
-    // Storage gave less than asked, or all that was asked: the unstable part is out of reach.
+    // Skip the unstable entries if storage covered the whole range or truncated its result.
     if (to <= offset || stable.length < stableEnd - from) return stable;
     let room = maxBytes - entriesSizeBytes(stable);
     const joined = stable.slice();
@@ -272,7 +279,7 @@ export class RaftLog {
     return joined;
   }
 
-  /** True if one of the entries that are not applied yet, up to `to`, passes the test. */
+  /** Whether any unapplied entry up to `range.to` satisfies `test`. */
   hasUnapplied(
     test: (entry: Entry) => boolean,
     range: { readonly to: number; readonly pageBytes: number },

@@ -1,7 +1,6 @@
 /**
- * Conf changes that take effect: when they are applied, when a snapshot brings another
- * configuration, when a joint configuration is left by itself.
- * docs/spec/raft.md 13.9 to 13.11.
+ * Configuration switches: applying a conf change, installing a snapshot's configuration, and
+ * leaving a joint configuration automatically. docs/spec/raft.md 13.9 to 13.11.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -14,7 +13,9 @@ import { answerConfirmedReads, releaseParkedReads } from "./reads.ts";
 import { broadcastAppend, sendWhatIsMissing } from "./sending.ts";
 import { toConfState } from "./tracker/configuration.ts";
 
-/** Applies a committed conf change. One that the configuration does not allow is an assertion. */
+/**
+ * Applies a committed conf change. Throws an AssertionError if the configuration does not allow it.
+ */
 export function applyConfChange(core: Core, change: AnyConfChange): ConfState {
   const { configuration, members } = core.tracker;
   let membership: Membership;
@@ -38,7 +39,7 @@ export function switchMembership(core: Core, membership: Membership): ConfState 
   if (core.role !== "leader") return confState;
 
   if (tracker.self === null || core.isLearner) {
-    // Without stepping down it goes on leading the voters that are left, without a vote.
+    // Unless it steps down, it continues to lead the remaining voters without having a vote.
     if (core.config.stepDownOnRemoval) core.becomeFollower(core.term, NONE);
     return confState;
   }
@@ -73,7 +74,8 @@ export function appliedTo(core: Core, index: number, bytes: number): void {
   if (!configuration.autoLeave || core.role !== "leader" || log.applied < core.pendingConfIndex) {
     return;
   }
-  // Dropped while leadership is being transferred, for one: the next advance tries again.
+  // The proposal may be dropped, for example during a leadership transfer. The next advance
+  // retries.
   const isProposed = proposeEntries(core, [leaveJointEntry()]);
   core.events.event({
     kind: isProposed ? "auto-leave-proposed" : "auto-leave-dropped",

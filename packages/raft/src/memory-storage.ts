@@ -1,6 +1,6 @@
 /**
- * A Storage in memory. A member mirrors its log here and makes it durable elsewhere (the WAL);
- * tests use it as it is. Entries are kept by reference. docs/spec/raft.md 17.1, 17.8 and 12S.8.
+ * An in-memory Storage. A member mirrors its log here and persists it in the WAL; tests use it on
+ * its own. Entries are kept by reference. docs/spec/raft.md 17.1, 17.8 and 12S.8.
  */
 
 import { assert } from "@kvorum/base";
@@ -34,8 +34,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Sets the configuration that initialState() reports, in place of the snapshot's: for a state
-   * machine that stores its own and skips the conf changes up to its applied index.
+   * Makes initialState() report `confState` instead of the snapshot's. For a state machine that
+   * persists its own configuration and skips conf changes up to its applied index.
    */
   setInitialConfState(confState: ConfState): void {
     this.#initialConfState = confState;
@@ -52,7 +52,7 @@ export class MemoryStorage implements Storage {
   entries(from: number, to: number, maxBytes: number): readonly Entry[] | LogGap {
     if (from <= this.#dummyIndex) return "compacted";
     assert(to <= this.lastIndex() + 1, "entries() beyond the last index");
-    // A log that holds nothing but its dummy cannot answer any range.
+    // A log with only the dummy entry cannot serve any range.
     if (this.#entries.length === 0) return "unavailable";
     const start = from - this.#dummyIndex - 1;
     const slice = this.#entries.slice(start, to - this.#dummyIndex - 1);
@@ -83,8 +83,9 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Stores entries with consecutive indexes; whatever was stored at or above the first of them is
-   * dropped. Entries at or below the dummy are skipped. A gap is an assertion.
+   * Stores entries with consecutive indexes, replacing any stored at or above the first index.
+   * Entries at or below the dummy entry are skipped. Throws an AssertionError if there would be a
+   * gap.
    */
   append(entries: readonly Entry[]): void {
     const count = entries.length;
@@ -108,8 +109,9 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Replaces the whole log by a snapshot. False, and nothing changes, if the snapshot is not newer
-   * than the present one. Index 0 with only a ConfState is a bootstrap device.
+   * Replaces the whole log with a snapshot. Returns false and changes nothing if the snapshot is
+   * not newer than the current one. A snapshot at index 0 with only a ConfState is used for
+   * bootstrapping.
    */
   applySnapshot(snapshot: Snapshot): boolean {
     const current = snapshotIndex(this.#snapshot);
@@ -122,8 +124,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Remembers a snapshot of the state machine at an index of the log, for followers that need it.
-   * Null, and nothing changes, if the present snapshot is as new. Does not compact.
+   * Records a snapshot of the state machine at `index`, for followers that need one. Returns null
+   * and changes nothing if the current snapshot is at least as recent. Does not compact the log.
    */
   createSnapshot(
     index: number,
@@ -140,8 +142,8 @@ export class MemoryStorage implements Storage {
   }
 
   /**
-   * Drops entries up to and including `index`, which becomes the dummy. "compacted" if that was
-   * done before. Never compact above the applied index.
+   * Discards entries up to and including `index`, which becomes the dummy entry. Returns
+   * "compacted" if they were already discarded. Never compact above the applied index.
    */
   compact(index: number): "compacted" | null {
     if (index <= this.#dummyIndex) return "compacted";

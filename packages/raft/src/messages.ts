@@ -1,9 +1,9 @@
 /**
- * The vocabulary of the core: raftpb's shapes under short names, the reserved ids, the classes of
- * message types, and the size of an entry. docs/spec/raft.md 1.5 and 2.
+ * Basic definitions for the core: aliases of raftpb types, reserved ids, message type
+ * classification and entry sizes. docs/spec/raft.md 1.5 and 2.
  *
- * Messages and entries are plain objects and are read-only once they have been handed over, in
- * either direction: the log, several messages and the driver may all hold the same entry.
+ * Messages and entries are plain objects. They are read-only once passed into or out of the core,
+ * because the log, several messages and the driver may share an entry.
  */
 
 import { int64Size, raftpb } from "@kvorum/proto";
@@ -53,7 +53,7 @@ export function createMessage(type: number, to: bigint): Message {
   };
 }
 
-/** An entry as a proposer hands it in: term and index are given by the leader. */
+/** Creates an entry for a proposal. The leader assigns the term and index. */
 export function createEntry(type: number, data: Uint8Array | null): Entry {
   return { Term: 0, Index: 0, Type: type, Data: data };
 }
@@ -88,17 +88,20 @@ const responseTypes = typeTable([
   MessageType.MsgStorageApplyResp,
 ]);
 
-/** True for the types that never come from the network; a transport must refuse them. */
+/** Whether the type is local-only. A transport must reject such messages from the network. */
 export function isLocalType(type: number): boolean {
   return localTypes[type] ?? false;
 }
 
-/** True for answers, which only a member of the configuration can give. */
+/** Whether the type is a response, which is accepted only from members of the configuration. */
 export function isResponseType(type: number): boolean {
   return responseTypes[type] ?? false;
 }
 
-/** True for the promises that may leave only after what they promise is durable. */
+/**
+ * Whether the type is a response that may be sent only after the state that it acknowledges is
+ * durable.
+ */
 export function isGatedType(type: number): boolean {
   return (
     type === MessageType.MsgAppResp ||
@@ -127,7 +130,9 @@ export function payloadSizeBytes(entries: readonly Entry[]): number {
   return size;
 }
 
-/** How many leading entries fit: at least one if there is any, then as many as stay within. */
+/**
+ * Returns how many leading entries fit in `maxBytes`. Returns at least 1 unless `entries` is empty.
+ */
 export function countWithin(entries: readonly Entry[], maxBytes: number): number {
   let size = 0;
   for (let i = 0; i < entries.length; i++) {

@@ -1,6 +1,6 @@
 /**
- * Proposals at the leader: checks, the quota on the uncommitted tail, the guards around conf
- * changes. docs/spec/raft.md 12 and 13.5.
+ * Proposal handling on the leader: validation, the quota on the uncommitted tail, and conf change
+ * checks. docs/spec/raft.md 12 and 13.5.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -23,12 +23,12 @@ import { broadcastAppend } from "./sending.ts";
 import { isJoint } from "./tracker/configuration.ts";
 
 /**
- * Appends entries at the leader and sends them out. The entries must be this core's own: they get
- * term and index in place. False if the proposal is dropped.
+ * Appends entries on the leader and broadcasts them. Sets their term and index in place, so this
+ * core must own them. Returns false if the proposal is dropped.
  */
 export function proposeEntries(core: Core, entries: Entry[]): boolean {
   if (entries.length === 0) throw new AssertionError("a proposal without entries");
-  // A leader that was removed has no say in what is appended.
+  // A removed leader must not append entries.
   if (core.tracker.self === null) return false;
   if (core.leadTransferee !== NONE) {
     core.events.event({
@@ -47,7 +47,7 @@ export function proposeEntries(core: Core, entries: Entry[]): boolean {
   return true;
 }
 
-/** A conf change that must not be appended now is replaced by an empty entry. */
+/** Replaces a conf change with an empty entry if it may not be appended now. */
 function guardConfChange(core: Core, entries: Entry[], position: number): void {
   const change = toConfChangeV2(decodeConfChange(entries[position]!));
   changeKind(change); // An unknown transition must not enter the log.
@@ -72,7 +72,7 @@ function refusalReason(core: Core, change: ConfChangeV2): string | null {
     return `possible unapplied conf change at index ${core.pendingConfIndex} (applied to ${applied})`;
   }
   if (isJoint(core.tracker.configuration)) {
-    // An empty change that asks for a joint configuration would pass upstream, and crash there.
+    // Upstream accepts an empty change that requests a joint configuration, and then crashes.
     const isLeaving = changeKind(change).kind === "leave-joint";
     return isLeaving ? null : "must transition out of joint config first";
   }
@@ -80,7 +80,10 @@ function refusalReason(core: Core, change: ConfChangeV2): string | null {
   return removesAllVoters(core, change) ? "it would remove all voters" : null;
 }
 
-/** Nobody could decide anything any more, and no member could apply the change. */
+/**
+ * Whether the change would remove every voter. No quorum would then be possible, and no member
+ * could apply the change.
+ */
 function removesAllVoters({ tracker }: Core, { changes }: ConfChangeV2): boolean {
   const voters = new Set(tracker.configuration.voters);
   for (const { type, nodeId } of changes) {

@@ -1,10 +1,10 @@
 /**
- * One member of a raft group as a pure state machine: messages, ticks and requests in, Ready out.
- * No clock, no randomness but the draw() of the configuration, no I/O, no threads: the driver owns
- * all of these. docs/spec/raft.md 1, 2.8, 15, 16 and 17.
+ * One member of a Raft group as a pure state machine. It takes messages, ticks and requests, and
+ * produces a Ready. The driver owns the clock, I/O, threads and randomness (through the
+ * configuration's draw()). docs/spec/raft.md 1, 2.8, 15, 16 and 17.
  *
- * Everything is synchronous and single-threaded. Between ready() and advance() more inputs may be
- * given. A broken invariant throws an AssertionError; the member must stop then.
+ * All calls are synchronous and single-threaded. More input may be supplied between ready() and
+ * advance(). A violated invariant throws an AssertionError, after which the member must stop.
  */
 
 import { AssertionError, assert } from "@kvorum/base";
@@ -37,10 +37,10 @@ import { memberStatus, type Status } from "./status.ts";
 import { type StepRefusal, step, tick } from "./step.ts";
 import { isWellFormed } from "./well-formed.ts";
 
-/** A founding member of a new cluster. */
+/** An initial member of a new cluster. */
 export interface Peer {
   readonly id: bigint;
-  /** Travels in the conf change that adds the member; the application's own. */
+  /** Application data, carried in the conf change that adds the member. */
   readonly context: Uint8Array | null;
 }
 
@@ -50,13 +50,18 @@ export class RawNode {
   /** @internal For checks and tests of this package. */
   readonly core: Core;
   readonly #isAsync: boolean;
-  /** What the last Readys said, to tell what has changed since. */
+  /** The state last reported in a Ready, used to detect changes. */
   #previousSoft: SoftState;
   #previousHard: HardState;
-  /** Synchronous mode: what advance() will step; null if no Ready is under way. */
+  /**
+   * Synchronous mode: the messages that advance() will step, or null if no Ready is outstanding.
+   */
   #stepsOnAdvance: Message[] | null = null;
 
-  /** Starts, or restarts from what the storage holds. An invalid configuration is an assertion. */
+  /**
+   * Starts a node, or restarts it from the contents of storage. Throws an AssertionError if the
+   * configuration is invalid.
+   */
   constructor(config: RaftConfig) {
     this.core = new Core(config);
     this.#isAsync = this.core.config.asyncStorageWrites;
@@ -64,7 +69,7 @@ export class RawNode {
     this.#previousHard = this.core.hardState();
   }
 
-  // Cheap looks at the state
+  // Cheap state accessors
 
   get id(): bigint {
     return this.core.id;
@@ -83,28 +88,34 @@ export class RawNode {
     return this.core.lead;
   }
 
-  /** A leader is known, and it was not removed: this one, or another that the configuration has. */
+  /** Whether a leader is known and is either this member or another member of the configuration. */
   get canReachLead(): boolean {
     const { lead, tracker } = this.core;
     return lead !== 0n && (lead === this.id || tracker.find(lead) !== null);
   }
 
-  /** How long this member has heard nothing of the leader that it follows; 0 where it leads itself. */
+  /** Ticks since this member last received a message from its leader, or 0 if it is the leader. */
   get leadSilenceTicks(): number {
     return this.role === "leader" ? 0 : this.core.electionElapsed;
   }
 
-  /** This leader has applied its own removal: it takes no proposal any more. */
+  /**
+   * Whether this member is a leader that has applied its own removal and no longer accepts
+   * proposals.
+   */
   get isRemovedLeader(): boolean {
     return this.role === "leader" && this.core.tracker.self === null;
   }
 
-  /** This leader may have a conf change to apply, and puts an empty entry in the place of another. */
+  /**
+   * Whether this member is a leader that may have an unapplied conf change. If so, it replaces
+   * another conf change with an empty entry.
+   */
   get hasPendingChange(): boolean {
     return this.role === "leader" && this.core.pendingConfIndex > this.core.log.applied;
   }
 
-  /** The member to which this leader is handing over, or 0. */
+  /** The target of the leadership transfer in progress, or 0. */
   get leadTransferee(): bigint {
     return this.core.leadTransferee;
   }
@@ -125,12 +136,12 @@ export class RawNode {
     return this.core.log.lastIndex();
   }
 
-  /** The last entry that the own storage is known to hold. */
+  /** Index of the last entry known to be in local storage. */
   get storedIndex(): number {
     return this.core.log.unstable.offset - 1;
   }
 
-  /** A copy of the whole state, for people and metrics. */
+  /** Returns a copy of the full state, for diagnostics and metrics. */
   status(): Status {
     return memberStatus(this.core);
   }
@@ -138,11 +149,11 @@ export class RawNode {
   // Inputs
 
   /**
-   * Takes a message from another member, or from one of the local threads. A message is read-only
-   * from then on, and its entries may be kept.
+   * Processes a message from another member or from a local thread. The message must not be
+   * modified afterwards, and its entries may be retained.
    *
-   * The transport must refuse what isLocalType() names, messages to another id, and messages from
-   * members that were removed; the addresses of the local threads are trusted here.
+   * The transport must reject types that match isLocalType(), messages addressed to another id, and
+   * messages from removed members. The local thread addresses are trusted here.
    */
   step(message: Message): StepRefusal | null {
     const { type, from } = message;
@@ -154,20 +165,20 @@ export class RawNode {
     return step(this.core, message);
   }
 
-  /** One unit of time has passed. */
+  /** Advances the logical clock by one tick. */
   tick(): void {
     tick(this.core);
   }
 
-  /** Starts an election now, unless something forbids it. */
+  /** Starts an election immediately, if this member may campaign. */
   campaign(): void {
     step(this.core, this.#localMessage(MessageType.MsgHup));
   }
 
   /**
-   * Proposes entries, all or none. The bytes are kept. Null if this member has appended them or
-   * passed them to its leader: they may still be lost with the leadership. "dropped" if they
-   * certainly are not in any log.
+   * Proposes entries atomically. The byte arrays are retained. Returns null if the entries were
+   * appended or forwarded to the leader; they may still be lost in a leader change. Returns
+   * "dropped" if they are definitely not in any log.
    */
   propose(datas: readonly Uint8Array[]): StepRefusal | null {
     assert(datas.length > 0, "a proposal without entries");
@@ -179,16 +190,16 @@ export class RawNode {
   }
 
   /**
-   * Proposes a change of the configuration. Null does not mean that it is in the log as such: a
-   * change that may not be made now is replaced by an empty entry. An unknown transition is an
-   * assertion.
+   * Proposes a configuration change. A null result does not guarantee that the change is in the
+   * log, because a change that is not allowed now is replaced by an empty entry. Throws an
+   * AssertionError for an unknown transition.
    */
   proposeConfChange(change: AnyConfChange): StepRefusal | null {
     return this.#proposeOwn([encodeConfChange(change)]);
   }
 
   #proposeOwn(entries: Entry[]): StepRefusal | null {
-    // At the leader the entries need no copy, for nobody else has seen them.
+    // The leader need not copy the entries, because nothing else references them.
     if (this.core.role === "leader") return proposeEntries(this.core, entries) ? null : "dropped";
     const message = this.#localMessage(MessageType.MsgProp);
     message.entries = entries;
@@ -196,19 +207,20 @@ export class RawNode {
   }
 
   /**
-   * Applies a committed conf change; to be called for each of them, in order, before their batch
-   * is acknowledged. To refuse one, on all members alike, set its node ids to 0. The result
-   * belongs into later snapshots. A change that the configuration does not allow is an assertion.
+   * Applies a committed conf change. Call it for every conf change, in order, before acknowledging
+   * its batch. To reject a change, set its node ids to 0, consistently on all members. Store the
+   * result in later snapshots. Throws an AssertionError if the configuration does not allow the
+   * change.
    */
   applyConfChange(change: AnyConfChange): ConfState {
     return applyConfChange(this.core, change);
   }
 
   /**
-   * Leaves the other one of two voters out, which has never taken part: its vote would be needed for
-   * its own removal. Nothing is lost, for all that was ever committed needed this member. The
-   * caller must propose the removal as soon as this member leads, and must be sure that the other
-   * one does not do the same.
+   * Locally removes the other of two voters, which has never participated and whose vote would be
+   * needed for its own removal. No data is lost, because every commit so far required this member.
+   * The caller must propose the removal as soon as this member is leader, and must ensure that the
+   * other voter does not do the same.
    */
   goOnWithout(voterId: bigint): void {
     const { voters, votersOutgoing } = this.core.tracker.configuration;
@@ -220,8 +232,9 @@ export class RawNode {
   }
 
   /**
-   * Asks for a read index. The answer is a ReadState with this context in a later Ready; none
-   * comes if the request is lost, for lack of a leader for one: ask again after a while.
+   * Requests a read index. The result is a ReadState with this context in a later Ready. The
+   * request may be lost, for example if there is no leader, so the caller should retry after a
+   * delay.
    */
   readIndex(context: Uint8Array): void {
     const message = this.#localMessage(MessageType.MsgReadIndex);
@@ -229,22 +242,27 @@ export class RawNode {
     step(this.core, message);
   }
 
-  /** Asks the leader to hand over to a member; proposals are dropped meanwhile. */
+  /** Requests a leadership transfer to `target`. Proposals are dropped during the transfer. */
   transferLeader(target: bigint): void {
     step(this.core, this.#localMessage(MessageType.MsgTransferLeader, target));
   }
 
-  /** Lets this follower vote for others as if its leader had fallen silent long ago. */
+  /**
+   * Clears this follower's known leader, so that it can vote for others as if the leader had timed
+   * out.
+   */
   forgetLeader(): void {
     step(this.core, this.#localMessage(MessageType.MsgForgetLeader));
   }
 
-  /** A message to this member could not be delivered. */
+  /** Reports that a message to member `id` could not be delivered. */
   reportUnreachable(id: bigint): void {
     step(this.core, this.#localMessage(MessageType.MsgUnreachable, id));
   }
 
-  /** What became of the snapshot that was sent to this member; to be told for every one. */
+  /**
+   * Reports the outcome of sending a snapshot to member `id`. Must be called for every snapshot.
+   */
   reportSnapshot(id: bigint, outcome: "finish" | "failure"): void {
     const message = this.#localMessage(MessageType.MsgSnapStatus, id);
     message.reject = outcome === "failure";
@@ -258,8 +276,8 @@ export class RawNode {
   }
 
   /**
-   * Founds a cluster: to be called once, on an empty log, by every founding member with the same
-   * peers in the same order. Each appears as a committed conf change in the first Ready.
+   * Bootstraps a new cluster. Every initial member must call it once, on an empty log, with the
+   * same peers in the same order. Each peer appears as a committed conf change in the first Ready.
    */
   bootstrap(peers: readonly Peer[]): void {
     const { core } = this;
@@ -274,14 +292,14 @@ export class RawNode {
       entry.Index = i + 1;
     }
     core.log.append(entries);
-    // Committed by agreement: every founder writes the same entries.
+    // Safe to commit, because every initial member writes the same entries.
     core.log.committed = entries.length;
     for (const change of changes) applyConfChange(core, toConfChangeV2(change));
   }
 
   // Outputs
 
-  /** True if ready() would have something to say. */
+  /** Whether ready() would return any work. */
   hasReady(): boolean {
     const { core } = this;
     return (
@@ -297,8 +315,8 @@ export class RawNode {
   }
 
   /**
-   * Takes what is to be done; see Ready for what the driver owes. Without asyncStorageWrites,
-   * advance() must come between two calls.
+   * Returns the pending work. See Ready for the driver's obligations. Without asyncStorageWrites,
+   * advance() must be called before the next call.
    */
   ready(): Ready {
     const { core } = this;
@@ -336,7 +354,8 @@ export class RawNode {
           storageAppend.vote = hardState.vote;
           storageAppend.commit = hardState.commit;
         }
-        // The own acknowledgement comes first, so that it finds the entries still unstable.
+        // The self-acknowledgement comes first, so that it is processed while the entries are still
+        // unstable.
         storageAppend.responses = messagesAfterAppend;
         if (stored !== null) storageAppend.responses.push(stored);
       }
@@ -379,24 +398,30 @@ export class RawNode {
     };
   }
 
-  /** Everything in the last Ready is done. Not with asyncStorageWrites. */
+  /**
+   * Signals that the last Ready has been fully processed. Must not be called with
+   * asyncStorageWrites.
+   */
   advance(): void {
     if (this.#isAsync) throw new AssertionError("advance() does not go with asyncStorageWrites");
     const steps = this.#stepsOnAdvance;
     if (steps === null) return;
     this.#stepsOnAdvance = null;
-    // Refusals do not matter: one of these may have made the next of them stale.
+    // Ignore rejections, because one of these messages may have made the next one stale.
     for (const message of steps) step(this.core, message);
   }
 
-  /** The news that everything unstable up to now is stored; null if nothing is to be stored. */
+  /**
+   * Builds the response that reports all currently unstable state as stored. Returns null if there
+   * is nothing to store.
+   */
   #storageAppendResponse(snapshot: Message["snapshot"]): Message | null {
     const { log, term, id } = this.core;
     const hasEntries = log.unstable.entries.length > 0;
     if (!hasEntries && snapshot === null) return null;
     const response = createMessage(MessageType.MsgStorageAppendResp, id);
     response.from = LOCAL_APPEND_THREAD;
-    // Stale by the time a new term has begun, since then the same index may be written again.
+    // The response becomes stale in a later term, when the same index may be overwritten.
     response.term = term;
     if (hasEntries) {
       response.index = log.lastIndex();

@@ -1,17 +1,17 @@
 /**
- * Reads of a leader that wait until a quorum has confirmed that it still leads.
+ * Queue of reads waiting for a quorum to confirm that this member is still the leader.
  * docs/spec/raft.md 14.3 and 14.4.
  *
- * Reads are numbered by position, from 1 on in each term of leadership. A heartbeat carries the
- * newest position as eight bytes, little-endian; its echo confirms every read up to it. What each
- * member has confirmed is kept in its progress.
+ * Reads are numbered by position, starting at 1 in each term of leadership. A heartbeat carries the
+ * latest position as eight little-endian bytes, and its echo confirms all reads up to that
+ * position. Each member's confirmed position is stored in its Progress.
  */
 
 import type { Message } from "./messages.ts";
 
 export interface WaitingRead {
   readonly request: Message;
-  /** The commit index when the read arrived: the read's answer. */
+  /** The read index: the commit index when the read arrived. */
   readonly index: number;
 }
 
@@ -35,7 +35,7 @@ export class ReadQueue {
     this.#waiting.push(read);
   }
 
-  /** The reads that are answered now that a quorum has confirmed this position, oldest first. */
+  /** Removes and returns the reads up to `position`, which a quorum has confirmed, oldest first. */
   confirm(position: number): readonly WaitingRead[] {
     const count = Math.min(position, this.position) - this.#confirmedCount;
     if (count <= 0) return [];
@@ -43,13 +43,13 @@ export class ReadQueue {
     return this.#waiting.splice(0, count);
   }
 
-  /** Drops what waits; whoever asked asks again. */
+  /** Drops all pending reads. Their requesters will retry. */
   reset(): void {
     this.#confirmedCount = 0;
     this.#waiting = [];
   }
 
-  /** What heartbeats carry, or null while nothing waits. */
+  /** Returns the heartbeat context, or null if no reads are pending. */
   context(): Uint8Array | null {
     if (this.#waiting.length === 0) return null;
     const context = new Uint8Array(POSITION_BYTES);
@@ -61,7 +61,7 @@ export class ReadQueue {
     return context;
   }
 
-  /** The position in an echoed context; 0 if this queue cannot have sent it. */
+  /** Decodes the position in an echoed context. Returns 0 if this queue cannot have sent it. */
   positionOf(context: Uint8Array): number {
     if (context.length !== POSITION_BYTES) return 0;
     const view = new DataView(context.buffer, context.byteOffset, POSITION_BYTES);

@@ -1,10 +1,12 @@
 /**
- * Linearizable reads without a log entry: a leader answers with its commit index once it knows
- * that it still leads. docs/spec/raft.md 14.
+ * Linearizable reads without a log entry (ReadIndex). The leader responds with its commit index
+ * once it has confirmed its leadership. docs/spec/raft.md 14.
  *
- * Two answers that upstream gives at once wait here, because they could be stale: from a sole
- * voter before the first commit of its term (a commit index is not synced, so that after a crash
- * it may lag behind what was read before), and from a leader whose sole voter is somebody else.
+ * Upstream responds immediately in two cases in which this implementation waits, because the result
+ * could be stale:
+ * - A sole voter has not yet committed in its term. The commit index is not synced, so after a
+ *   crash it may be behind earlier reads.
+ * - The sole voter is a member other than the leader.
  */
 
 import type { Core } from "./core.ts";
@@ -14,7 +16,7 @@ import { broadcastHeartbeat } from "./sending.ts";
 import { isJoint } from "./tracker/configuration.ts";
 import type { Progress } from "./tracker/progress.ts";
 
-/** A request for a read index at the leader. */
+/** Handles a read index request on the leader. */
 export function handleReadIndex(core: Core, request: Message): void {
   if (!core.hasCommittedInTerm()) {
     // The commit index may lag behind what an earlier leader committed.
@@ -48,7 +50,10 @@ function startRead(core: Core, request: Message): void {
   broadcastHeartbeat(core);
 }
 
-/** A member has echoed a read position: answer what a quorum has confirmed by now. */
+/**
+ * Records a member's echoed read position and responds to the reads that a quorum has now
+ * confirmed.
+ */
 export function confirmReads(core: Core, progress: Progress, context: Uint8Array): void {
   const position = core.reads.positionOf(context);
   if (position <= progress.readPosition) return;
@@ -56,7 +61,9 @@ export function confirmReads(core: Core, progress: Progress, context: Uint8Array
   answerConfirmedReads(core);
 }
 
-/** Answers what a quorum has confirmed; also called when the quorum itself has changed. */
+/**
+ * Responds to the reads that a quorum has confirmed. Also called when the configuration changes.
+ */
 export function answerConfirmedReads(core: Core): void {
   for (const read of core.reads.confirm(core.tracker.confirmedReadPosition())) {
     answerRead(core, read.request, read.index);

@@ -1,5 +1,6 @@
 /**
- * Everything that a member owes after its inputs, as one value. docs/spec/raft.md 15 and 16.
+ * Ready: the work that the driver must do after a member has processed its input. docs/spec/raft.md
+ * 15 and 16.
  */
 
 import { assert } from "@kvorum/base";
@@ -14,58 +15,62 @@ import {
 import type { SoftState } from "./roles.ts";
 
 /**
- * What the driver must do. Everything in it is read-only, and stays valid.
+ * Work for the driver. All of its contents are read-only and remain valid.
  *
- * Without asyncStorageWrites, in this order:
- * 1. Persist: `snapshot`, then `entries` (dropping any stored entry at or above the first of
- *    them), then `hardState`; sync if `mustSync` or if there is a snapshot. Then tell Storage.
- * 2. Send `messages`, in order. Those of type MsgAppResp, MsgVoteResp, MsgPreVoteResp and MsgVote
- *    must not leave before step 1 is durable; the others may leave at once.
- * 3. Apply: `snapshot` to the state machine (not before it is durable), then `committedEntries` in
- *    order, giving every conf change to applyConfChange().
- * 4. Call advance().
+ * Without asyncStorageWrites, do the following in order:
+ *   1. Persist `snapshot`, then `entries` (discarding stored entries at or above the first
+ *      one), then `hardState`. Sync if `mustSync` or if there is a snapshot. Update Storage.
+ *   2. Send `messages` in order. MsgAppResp, MsgVoteResp, MsgPreVoteResp and MsgVote must wait
+ *      until step 1 is durable. Other types may be sent immediately.
+ *   3. Apply `snapshot` to the state machine (only once it is durable), then
+ *      `committedEntries` in order, passing every conf change to applyConfChange().
+ *   4. Call advance().
  *
- * With asyncStorageWrites the same work is in two messages for two threads of work, each in order,
- * neither ever dropped, and unordered between them; advance() is not called, and several Readys
- * may be under way:
- * - `storageAppend`: make its entries, its hard state (term, vote, commit; all zero means
- *   unchanged) and its snapshot durable and known to Storage, then deliver its `responses`, in
- *   order: to this member by step(), to others over the network. Without responses it need not
- *   be durable.
- * - `storageApply`: apply its entries, giving every conf change to applyConfChange(), then step()
- *   its response. Nothing need be durable for that.
- * - `messages` may be sent at once, but for those of type MsgVote, which must wait like the
- *   responses of `storageAppend`: holdVoteRequests() puts them there.
+ * With asyncStorageWrites, the same work arrives as two messages, one for each worker thread. Each
+ * thread must process its messages in order and never drop one. There is no ordering between the
+ * threads. advance() is not called, and several Readys may be in progress.
+ * - `storageAppend`: persist its entries, hard state (term, vote, commit; all zero means unchanged)
+ *   and snapshot, and update Storage. Then deliver its `responses` in order, with step() for this
+ *   member and over the network for others. If there are no responses, the write need not be
+ *   durable.
+ * - `storageApply`: apply its entries, passing every conf change to applyConfChange(), then step()
+ *   its response. This requires no durability.
+ * - `messages` may be sent immediately, except for MsgVote, which must wait like the responses of
+ *   `storageAppend`. holdVoteRequests() moves vote requests there.
  *
- * A vote request says that its sender has entered the term for good. If it left earlier, the votes of
- * others could make a leader that a crash takes back behind its own term: it could lead the same term
- * again and write other entries to the same places. Whatever else a leader says needs nothing more,
- * since nobody leads a term without having asked for votes in it, or having stored the own one.
+ * A vote request implies that its sender has durably entered the term. If it were sent earlier, the
+ * sender could win the election, crash, and restart in an earlier term. It could then lead the same
+ * term again and write different entries at the same indexes. A leader's other messages need no
+ * such wait, because no member leads a term without having requested votes or persisted its own
+ * vote in that term.
  *
- * A snapshot replaces the state machine as a whole. What was handed out for application before it
- * and is not applied when the snapshot takes effect must not be applied any more, only answered.
+ * A snapshot replaces the whole state machine. Entries that were handed out earlier and are still
+ * unapplied when the snapshot takes effect must be acknowledged but not applied.
  *
- * A commit index need not be durable by itself, so that after a crash the log may be known to be
- * committed less far than it was applied. Whoever starts again from an older configuration must
- * therefore make the index of a conf change durable before acting on it, or store the
- * configuration with the state machine and skip the conf changes that it contains.
+ * A commit index alone need not be durable, so after a crash the commit index may be behind the
+ * applied index. A driver that restarts from an older configuration must therefore either make a
+ * conf change's index durable before acting on it, or store the configuration with the state
+ * machine and skip the conf changes that it already includes.
  */
 export interface Ready {
-  /** Who leads and in which role this member is; null if unchanged. Not to be stored. */
+  /** The current leader and this member's role, or null if unchanged. Not persisted. */
   readonly softState: SoftState | null;
   /** Null if unchanged. */
   readonly hardState: HardState | null;
   /** Local reads that may be served once their index is applied. */
   readonly readStates: readonly ReadState[];
-  /** To be appended to the log. May come together with a snapshot, which then goes first. */
+  /** Entries to append to the log. If there is also a snapshot, store the snapshot first. */
   readonly entries: readonly Entry[];
-  /** To be stored in place of the whole log; null if there is none. */
+  /** A snapshot that replaces the whole log, or null. */
   readonly snapshot: Snapshot | null;
-  /** To be applied. Without a gap behind those of the Ready before. */
+  /** Entries to apply. They follow those of the previous Ready without a gap. */
   readonly committedEntries: readonly Entry[];
-  /** For other members. */
+  /** Messages to send to other members. */
   readonly messages: readonly Message[];
-  /** Entries, or a term or vote, must survive a crash; a commit index alone need not. */
+  /**
+   * Whether the write must be synced. Entries, term and vote must survive a crash; a commit index
+   * alone need not.
+   */
   readonly mustSync: boolean;
   /** asyncStorageWrites only: work for the append thread. */
   readonly storageAppend: Message | null;
@@ -74,13 +79,13 @@ export interface Ready {
 }
 
 /**
- * With asyncStorageWrites: what may be sent at once, and the work of the append thread with the vote
- * requests among its responses.
+ * For asyncStorageWrites: moves vote requests from `messages` to the responses of `storageAppend`.
+ * The remaining messages may be sent immediately.
  */
 export function holdVoteRequests(ready: Ready): Pick<Ready, "messages" | "storageAppend"> {
   const { messages, storageAppend } = ready;
   if (!messages.some(isVoteRequest)) return ready;
-  // They come with the term that they are for, in one Ready.
+  // Vote requests are always in the same Ready as the term change that they belong to.
   assert(storageAppend !== null, "vote requests without a term to be stored");
   const responses = [...storageAppend.responses, ...messages.filter(isVoteRequest)];
   return {

@@ -1,6 +1,6 @@
 /**
- * How a leader takes the answers of the others: acceptances and rejections of appends, heartbeat
- * answers, and what the driver reports about delivery. docs/spec/raft.md 10.4, 10.5 and 12S.6.
+ * Leader handling of append responses, heartbeat responses and the driver's delivery reports.
+ * docs/spec/raft.md 10.4, 10.5 and 12S.6.
  */
 
 import type { Core } from "./core.ts";
@@ -10,7 +10,10 @@ import { broadcastAppend, trySend } from "./sending.ts";
 import type { Progress } from "./tracker/progress.ts";
 import { maybeFinishTransfer } from "./transfer.ts";
 
-/** An answer to an append or to a snapshot, or the own write become durable. */
+/**
+ * Handles a response to an append or snapshot, or the acknowledgement that the leader's own write
+ * is durable.
+ */
 export function handleAppendResponse(core: Core, progress: Progress, message: Message): void {
   progress.recentActive = true;
   if (message.reject) handleRejection(core, progress, message);
@@ -21,7 +24,7 @@ function handleRejection(core: Core, progress: Progress, message: Message): void
   const { events, id, log } = core;
   events.event({ kind: "append-rejection-received", id, message });
   let hint = message.rejectHint;
-  // With the follower's term at its hint, skip everything of terms that it cannot have.
+  // Use the follower's term at the hint to skip all entries from terms that it cannot have.
   if (message.logTerm > 0) hint = log.findByTerm({ index: hint, term: message.logTerm }).index;
   if (!progress.maybeDecrease({ rejected: message.index, hint })) return;
   events.event({ kind: "progress-decreased", id, progress });
@@ -31,10 +34,11 @@ function handleRejection(core: Core, progress: Progress, message: Message): void
 
 function handleAcceptance(core: Core, progress: Progress, index: number): void {
   const { events, id, log } = core;
-  // Nobody can hold more of this term than its leader; taken at its word it would block commits.
+  // No follower can be ahead of the leader in this term. Accepting such an index would block
+  // commits.
   if (index > log.lastIndex()) return;
-  // A probe of what is known to match already still ends the probing. An answer without an index, to a
-  // message of an earlier term, tells nothing about the place that is probed.
+  // Probing also finishes if the probed index was already known to match. A response without an
+  // index, to a message from an earlier term, says nothing about the probed index.
   const isProbeConfirmed =
     progress.state === "probe" && progress.match === index && progress.next === index + 1;
   if (!progress.maybeUpdate(index) && !isProbeConfirmed) return;
@@ -43,7 +47,7 @@ function handleAcceptance(core: Core, progress: Progress, index: number): void {
       progress.becomeReplicate();
       break;
     case "snapshot":
-      // Whichever snapshot it was: the follower reaches the log again.
+      // The follower can catch up from the log again, whichever snapshot it installed.
       if (progress.match + 1 >= log.firstIndex()) {
         events.event({ kind: "snapshot-recovered", id, progress });
         progress.becomeProbe();
@@ -62,7 +66,7 @@ function handleAcceptance(core: Core, progress: Progress, index: number): void {
     trySend(core, progress, "news");
   }
   if (isSelf) return;
-  // The answer may have opened the window for more than one message.
+  // The response may have freed window capacity for several messages.
   while (trySend(core, progress, "useless"));
   maybeFinishTransfer(core, progress);
 }
@@ -70,7 +74,7 @@ function handleAcceptance(core: Core, progress: Progress, index: number): void {
 export function handleHeartbeatResponse(core: Core, progress: Progress, message: Message): void {
   progress.recentActive = true;
   progress.isFlowPaused = false;
-  // This is what recovers lost appends and full windows: an append, if need be without entries.
+  // Send an append, empty if necessary, to recover from lost appends and full windows.
   if (progress.match < core.log.lastIndex() || progress.state === "probe") {
     trySend(core, progress, "question");
   }
@@ -79,13 +83,13 @@ export function handleHeartbeatResponse(core: Core, progress: Progress, message:
   }
 }
 
-/** The driver could not deliver: stream no further, locate the follower's log anew. */
+/** Handles a delivery failure reported by the driver: stops streaming and returns to probing. */
 export function handleUnreachable(core: Core, progress: Progress): void {
   if (progress.state === "replicate") progress.becomeProbe();
   core.events.event({ kind: "unreachable", id: core.id, progress });
 }
 
-/** The driver has transmitted a snapshot, or failed to. */
+/** Handles the driver's report that sending a snapshot succeeded or failed. */
 export function handleSnapshotStatus(core: Core, progress: Progress, message: Message): void {
   if (progress.state !== "snapshot") return;
   const { events, id } = core;
@@ -97,6 +101,6 @@ export function handleSnapshotStatus(core: Core, progress: Progress, message: Me
     progress.becomeProbe();
     events.event({ kind: "snapshot-succeeded", id, progress });
   }
-  // Wait for a word from the follower before the next append.
+  // Wait for a response from the follower before the next append.
   progress.isFlowPaused = true;
 }

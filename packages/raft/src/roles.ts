@@ -9,7 +9,7 @@ export const roleNames: { readonly [Key in Role]: string } = {
   "pre-candidate": "StatePreCandidate",
 };
 
-/** What a member knows about leadership; volatile. */
+/** Volatile state: the known leader and this member's role. */
 export interface SoftState {
   /** Zero if no leader is known. */
   readonly lead: bigint;

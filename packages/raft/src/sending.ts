@@ -1,6 +1,6 @@
 /**
- * What a leader sends on its own: appends, snapshots where entries are gone, heartbeats.
- * docs/spec/raft.md 10.1 to 10.3 and 12S.1.
+ * Messages that a leader initiates: appends, heartbeats, and snapshots if the needed entries were
+ * compacted. docs/spec/raft.md 10.1 to 10.3 and 12S.1.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -15,17 +15,17 @@ import {
 } from "./messages.ts";
 import type { Progress } from "./tracker/progress.ts";
 
-/** What an append is good for that has no entries. */
+/** The purpose of an append that has no entries. */
 export type EmptyAppend =
-  /** Nothing: it is not sent. */
+  /** None, so it is not sent. */
   | "useless"
-  /** It tells the commit index. */
+  /** It carries the commit index. */
   | "news"
-  /** Its answer tells how far the follower's log matches. */
+  /** Its response shows how far the follower's log matches. */
   | "question";
 
 /**
- * Sends what the follower may get next: entries, or a snapshot where they are gone. True if
+ * Sends the follower its next entries, or a snapshot if they were compacted. Returns true if
  * anything was sent.
  */
 export function trySend(core: Core, progress: Progress, empty: EmptyAppend): boolean {
@@ -35,7 +35,7 @@ export function trySend(core: Core, progress: Progress, empty: EmptyAppend): boo
   const previousTerm = log.term(previousIndex);
   if (typeof previousTerm !== "number") return trySendSnapshot(core, progress);
 
-  // A full window still lets an empty append through, which tells the commit index.
+  // If the window is full, an empty append can still carry the commit index.
   const isWindowFull = progress.state === "replicate" && progress.inflights.isFull();
   const entries = isWindowFull ? [] : log.entriesFrom(progress.next, core.config.maxMessageBytes);
   if (empty === "useless" && entries.length === 0) return false;
@@ -46,8 +46,8 @@ export function trySend(core: Core, progress: Progress, empty: EmptyAppend): boo
   message.logTerm = previousTerm;
   message.entries = entries as Message["entries"];
   message.commit = log.committed;
-  // The answers to the entries before say all that one to this could; lost ones are asked for again
-  // after a heartbeat.
+  // A response would add nothing to the responses to earlier entries. Lost responses are requested
+  // again after a heartbeat.
   message.reject =
     core.config.quietCommits &&
     empty === "news" &&
@@ -88,26 +88,31 @@ function trySendSnapshot(core: Core, progress: Progress): boolean {
   return true;
 }
 
-/** To everybody else, learners included, even if there is nothing but the commit index to tell. */
+/**
+ * Sends an append to all other members, including learners, even if it carries only the commit
+ * index.
+ */
 export function broadcastAppend(core: Core): void {
   for (const progress of core.tracker.members) {
     if (progress.id !== core.id) trySend(core, progress, "news");
   }
 }
 
-/** Only to those for whom there are entries. */
+/** Sends appends only to members that have entries left to receive. */
 export function sendWhatIsMissing(core: Core): void {
   for (const progress of core.tracker.members) {
     if (progress.id !== core.id) trySend(core, progress, "useless");
   }
 }
 
-/** Heartbeats go to everybody else at any time; they carry the newest read position. */
+/**
+ * Sends a heartbeat with the latest read position to all other members, regardless of flow control.
+ */
 export function broadcastHeartbeat(core: Core): void {
   const context = core.reads.context();
   for (const progress of core.tracker.members) {
     if (progress.id === core.id) continue;
-    // Never beyond what the follower is known to hold: it takes this commit index on trust.
+    // Cap the commit index at the match index, because the follower accepts it without checking.
     const commit = Math.min(progress.match, core.log.committed);
     const message = createMessage(MessageType.MsgHeartbeat, progress.id);
     message.commit = commit;

@@ -1,4 +1,4 @@
-/** The state of a member as a value, for people, metrics and tests. docs/spec/raft.md 4.4. */
+/** A copy of a member's state, for diagnostics, metrics and tests. docs/spec/raft.md 4.4. */
 
 import type { Core } from "./core.ts";
 import type { HardState } from "./messages.ts";
@@ -11,7 +11,7 @@ export interface Status {
   readonly hardState: HardState;
   readonly softState: SoftState;
   readonly applied: number;
-  /** The target of a transfer of leadership in progress, or 0. */
+  /** The target of the leadership transfer in progress, or 0. */
   readonly leadTransferee: bigint;
   readonly configuration: Configuration;
   /** Copies, ascending by id; empty unless this member leads. */

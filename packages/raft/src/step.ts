@@ -1,6 +1,6 @@
 /**
- * One message in: first the gate of terms, then the dispatch on type and role. Everything that a
- * message does, it does below; each case is one call. docs/spec/raft.md 6 and 7.
+ * Message processing: checks the term, then dispatches on message type and role. Each case
+ * delegates to one handler. docs/spec/raft.md 6 and 7.
  */
 
 import type { Core } from "./core.ts";
@@ -38,8 +38,8 @@ import { broadcastHeartbeat, trySend } from "./sending.ts";
 import { forwardTransfer, startTransfer } from "./transfer.ts";
 
 /**
- * Why an input had no effect. "dropped": a proposal that this member can neither append nor
- * forward; it certainly did not happen.
+ * Why an input had no effect. "dropped" means that this member could neither append nor forward a
+ * proposal, so it definitely did not take effect.
  */
 export type StepRefusal = "dropped" | "local-message" | "peer-not-found" | "malformed";
 
@@ -50,7 +50,7 @@ export const refusalTexts: { readonly [Refusal in StepRefusal]: string } = {
   malformed: "raft: cannot step a malformed message",
 };
 
-/** Takes a message past the front door, which is in raw-node.ts. */
+/** Processes a message that has passed the checks in raw-node.ts. */
 export function step(core: Core, message: Message): StepRefusal | null {
   if (message.term !== 0 && message.term !== core.term) {
     if (message.term > core.term) {
@@ -86,7 +86,7 @@ export function step(core: Core, message: Message): StepRefusal | null {
   }
 }
 
-/** The clock of the core: everything that happens for lack of messages. */
+/** Advances the logical clock, which drives elections, heartbeats and other timeouts. */
 export function tick(core: Core): void {
   if (core.role === "leader") tickLeader(core);
   else tickElection(core);
@@ -129,12 +129,16 @@ function electionKind(core: Core): Campaign {
   return core.config.preVote ? "pre-election" : "election";
 }
 
-/** False if the message must be ignored; else the member is in the message's term, if it must. */
+/**
+ * Handles a message with a higher term, moving to that term if required. Returns false if the
+ * message must be ignored.
+ */
 function admitHigherTerm(core: Core, message: Message): boolean {
   const { type } = message;
   const isVoteRequest = type === MessageType.MsgVote || type === MessageType.MsgPreVote;
   if (isVoteRequest && isHeldByLease(core, message)) return false;
-  // A poll never changes the term, nor does a grant, which names the term asked for.
+  // A pre-vote request never changes the term. Nor does a granted pre-vote, which carries the
+  // requested term.
   if (type === MessageType.MsgPreVote) return true;
   if (type === MessageType.MsgPreVoteResp && !message.reject) return true;
   core.events.event({ kind: "higher-term-received", id: core.id, term: core.term, message });
@@ -151,19 +155,19 @@ function handleLowerTerm(core: Core, message: Message): void {
   const { type } = message;
   const isFromLeader = type === MessageType.MsgApp || type === MessageType.MsgHeartbeat;
   if (isFromLeader && (core.config.checkQuorum || core.config.preVote)) {
-    // A leader that nobody follows any more would not learn of the new term by vote requests:
-    // leases and polls keep them from it. A bare answer of this term frees it.
+    // A stale leader would not learn the new term from vote requests, because leader leases and
+    // pre-vote suppress them. An empty response with this term makes it step down.
     core.send(createMessage(MessageType.MsgAppResp, message.from));
     return;
   }
   if (type === MessageType.MsgPreVote) {
-    // Silence could leave members with and without pre-votes waiting for each other.
+    // Without a response, members with and without pre-vote could deadlock.
     refuseVote(core, message);
     return;
   }
   if (type === MessageType.MsgStorageAppendResp) {
-    // Another write to the same index may be queued behind this one, so that only the snapshot,
-    // which is never overwritten, counts.
+    // Another write to the same index may be queued after this one, so accept only the snapshot,
+    // which is never overwritten.
     if (message.index !== 0) events.event({ kind: "stale-storage-append", id, term, message });
     handleStoredSnapshot(core, message);
     return;
@@ -199,7 +203,7 @@ function stepLeader(core: Core, message: Message): StepRefusal | null {
       checkQuorum(core);
       return null;
     case MessageType.MsgProp:
-      // Others may hold the entries of a message, so that they are numbered on copies.
+      // Copy the entries before assigning term and index, because they may be shared.
       return proposeEntries(core, copyEntries(message.entries)) ? null : "dropped";
     case MessageType.MsgReadIndex:
       handleReadIndex(core, message);
@@ -242,7 +246,7 @@ function stepCandidate(core: Core, message: Message): StepRefusal | null {
     case MessageType.MsgApp:
     case MessageType.MsgHeartbeat:
     case MessageType.MsgSnap:
-      // Somebody else has won this term.
+      // Another member has won the election for this term.
       core.becomeFollower(message.term, message.from);
       return stepFollower(core, message);
     case ownResponse:
@@ -286,7 +290,7 @@ function stepFollower(core: Core, message: Message): StepRefusal | null {
       return null;
     case MessageType.MsgTimeoutNow:
       core.events.event({ kind: "timeout-now-received", id, term, from: message.from });
-      // Without a poll, though polls be on: the leader itself wants this election.
+      // Skip the pre-vote even if it is enabled, because the leader requested this election.
       maybeCampaign(core, "transfer");
       return null;
     case MessageType.MsgReadIndex:

@@ -1,15 +1,18 @@
 /**
- * The port through which the core reads the stable part of its log. The core only reads; the
- * driver writes what Ready tells it to write, and the core hears of it by the responses.
- * docs/spec/raft.md 17.1.
+ * The interface through which the core reads the stable part of its log. The core never writes. The
+ * driver writes what Ready specifies and notifies the core through the responses. docs/spec/raft.md
+ * 17.1.
  *
- * The log is contiguous. Position `firstIndex() - 1` is the dummy: its entry is gone (compacted,
- * or covered by a snapshot) but its term is still known. An empty log has the dummy (0, 0).
+ * The log is contiguous. Index `firstIndex() - 1` is the dummy entry: it was compacted or is
+ * covered by a snapshot, but its term is still known. An empty log has the dummy entry (0, 0).
  */
 
 import type { ConfState, Entry, HardState, Snapshot } from "./messages.ts";
 
-/** Why a position has no answer: below the dummy, or beyond the last entry. */
+/**
+ * Why an index cannot be read: it is below the dummy entry ("compacted") or past the last entry
+ * ("unavailable").
+ */
 export type LogGap = "compacted" | "unavailable";
 
 export interface InitialState {
@@ -20,18 +23,21 @@ export interface InitialState {
 }
 
 export interface Storage {
-  /** Asked once, when the core is built. */
+  /** Called once, when the core is constructed. */
   initialState(): InitialState;
   /**
-   * Entries `from` to `to` (exclusive): as many as fit into `maxBytes`, but at least one. The
-   * range is never empty. The caller does not write to the result, nor may the storage later.
+   * Returns the entries from `from` to `to` (exclusive), as many as fit in `maxBytes` but at least
+   * one. The range is never empty. Neither the caller nor the storage may modify the result.
    */
   entries(from: number, to: number, maxBytes: number): readonly Entry[] | LogGap;
   /** The term at a position in `[firstIndex() - 1, lastIndex()]`. */
   term(index: number): number | LogGap;
-  /** The first index that `entries` can give; lastIndex() + 1 if the log is empty. */
+  /** The first index that `entries` can return, or lastIndex() + 1 if the log is empty. */
   firstIndex(): number;
   lastIndex(): number;
-  /** The newest snapshot, or "temporarily-unavailable": the core asks again later. */
+  /**
+   * Returns the latest snapshot, or "temporarily-unavailable", in which case the core retries
+   * later.
+   */
   snapshot(): Snapshot | "temporarily-unavailable";
 }

@@ -1,15 +1,15 @@
 /**
- * Handing leadership to a chosen member. docs/spec/raft.md 8.8.
+ * Leadership transfer. docs/spec/raft.md 8.8.
  *
- * The leader brings the target's log up to its own, refusing proposals meanwhile, then tells it to
- * campaign at once. The tick of the leader gives up after an election timeout.
+ * The leader rejects proposals while it brings the target's log up to date, then instructs the
+ * target to campaign immediately. The leader's tick aborts the transfer after an election timeout.
  */
 
 import type { Core } from "./core.ts";
 import { createMessage, type Message, MessageType, NONE } from "./messages.ts";
 import type { Progress } from "./tracker/progress.ts";
 
-/** Asks the leader, this core, to hand over. True if the target's log must first be brought up. */
+/** Starts a leadership transfer on the leader. Returns true if the target must first catch up. */
 export function startTransfer(core: Core, target: Progress): boolean {
   const { events, id, term } = core;
   const to = target.id;
@@ -31,7 +31,7 @@ export function startTransfer(core: Core, target: Progress): boolean {
     return false;
   }
   events.event({ kind: "transfer-starts", id, term, to });
-  // The transfer must finish within an election timeout, so that the clock starts over.
+  // The transfer must finish within one election timeout, so reset the timer.
   core.electionElapsed = 0;
   core.leadTransferee = to;
   if (target.match !== core.log.lastIndex()) return true;
@@ -47,7 +47,10 @@ export function maybeFinishTransfer(core: Core, progress: Progress): void {
   core.events.event({ kind: "timeout-now-sent", id: core.id, to: progress.id });
 }
 
-/** A follower or learner passes the wish on; the sender stays the target. */
+/**
+ * Forwards a transfer request from a follower or learner to the leader. `from` still identifies the
+ * target.
+ */
 export function forwardTransfer(core: Core, request: Message): void {
   if (core.lead === NONE) {
     core.events.event({ kind: "transfer-without-leader", id: core.id, term: core.term });

@@ -1,10 +1,10 @@
 /**
- * The part of the log that storage is not yet known to hold: perhaps a snapshot, then entries from
- * `offset` on. The prefix below `offsetInProgress` was handed to the driver already.
+ * The part of the log not yet known to be in storage: an optional snapshot, then entries starting
+ * at `offset`. Entries below `offsetInProgress` have already been handed to the driver.
  * docs/spec/raft.md 9.1 to 9.5.
  *
- * `offset` may lie at or below storage's last index: unstable entries shadow stored ones and will
- * overwrite them. A snapshot present here has an index below `offset`.
+ * `offset` may be at or below the last index in storage, in which case unstable entries shadow the
+ * stored ones and will overwrite them. The snapshot's index, if there is one, is below `offset`.
  */
 
 import { assert } from "@kvorum/base";
@@ -42,7 +42,7 @@ export class Unstable {
     return entry === undefined ? -1 : entry.Term;
   }
 
-  /** Entries that no Ready has carried yet. The result is the caller's. */
+  /** Returns the entries not yet included in a Ready, in a new array that the caller owns. */
   nextEntries(): Entry[] {
     return this.entries.slice(this.offsetInProgress - this.offset);
   }
@@ -55,13 +55,13 @@ export class Unstable {
     return this.snapshotInProgress ? null : this.snapshot;
   }
 
-  /** Everything held here has been handed to the driver. */
+  /** Marks all current entries and the snapshot as handed to the driver. */
   acceptInProgress(): void {
     this.offsetInProgress = this.offset + this.entries.length;
     if (this.snapshot !== null) this.snapshotInProgress = true;
   }
 
-  /** Storage holds the entries up to this one, unless another was put in its place meanwhile. */
+  /** Marks the entries up to `at` as stable, unless that entry has since been replaced. */
   stableTo(at: { readonly term: number; readonly index: number }): void {
     const { term, index } = at;
     const known = this.term(index);
@@ -90,7 +90,7 @@ export class Unstable {
     }
   }
 
-  /** Starts over from a snapshot that was received. */
+  /** Resets the unstable log to a received snapshot. */
   restore(snapshot: Snapshot): void {
     this.offset = snapshotIndex(snapshot) + 1;
     this.offsetInProgress = this.offset;
@@ -99,13 +99,13 @@ export class Unstable {
     this.snapshotInProgress = false;
   }
 
-  /** Adds consecutive entries; those held at or above the first of them are replaced. */
+  /** Appends consecutive entries, replacing existing ones at or above their first index. */
   append(added: readonly Entry[], start = 0): void {
     const from = added[start]!.Index;
     const end = this.offset + this.entries.length;
     if (from < end) {
-      // What was handed out shares no array with this one, but in-flight writes still name these
-      // entries; the log goes on in a fresh array either way.
+      // Arrays that were handed out are copies, but in-flight writes still refer to these entries.
+      // Both branches continue with a new array.
       if (from <= this.offset) {
         this.#events.event({ kind: "unstable-replaced", index: from });
         this.offset = from;

@@ -1,6 +1,6 @@
 /**
- * The shape that a message must have before the core looks at its meaning. Messages come from the
- * network: one that no correct member sends is refused here, before it can do damage.
+ * Structural validation of messages before the core processes them. Messages come from the network,
+ * so any that a correct member would never send is rejected here, before it can corrupt state.
  */
 
 import { type Message, MessageType, snapshotIndex, snapshotTerm, typeTable } from "./messages.ts";
@@ -31,7 +31,10 @@ export function isWellFormed(message: Message): boolean {
   }
 }
 
-/** Between members these always carry a term; without one they would pass for local messages. */
+/**
+ * Types that always carry a term between members. Without one, they would be mistaken for local
+ * messages.
+ */
 const needsTerm = typeTable([
   MessageType.MsgApp,
   MessageType.MsgAppResp,
@@ -47,14 +50,14 @@ const needsTerm = typeTable([
   MessageType.MsgPreVoteResp,
 ]);
 
-/** Room is left above, so that counting on stays exact. */
+/** Leaves headroom so that further increments stay exact. */
 const MAX_COUNTER = 2 ** 52;
 
 function isCounter(value: number): boolean {
   return Number.isSafeInteger(value) && value >= 0 && value <= MAX_COUNTER;
 }
 
-/** Entries follow the previous position without a gap, and terms never fall. */
+/** Whether the entries follow the previous index without gaps and their terms never decrease. */
 function areConsecutive(message: Message): boolean {
   const { entries } = message;
   let index = message.index;

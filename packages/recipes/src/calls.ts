@@ -1,23 +1,24 @@
 /**
- * The port through which recipes reach the store. One instance carries out calls for one caller:
- * with its identity, and only as long as it waits.
+ * The interface through which recipes access the store. Each instance serves one caller: it uses
+ * that caller's identity and works only until the caller cancels.
  */
 
 import type { Init, etcdserverpb as pb } from "@kvorum/proto";
 
 export interface RecipeCalls {
-  /** All calls reject once the caller has given up. */
+  /** Like all calls except `withdraw`, rejects once the caller has cancelled. */
   range(request: Init<pb.RangeRequest>): Promise<pb.RangeResponse>;
   txn(request: Init<pb.TxnRequest>): Promise<pb.TxnResponse>;
   deleteRange(request: Init<pb.DeleteRangeRequest>): Promise<pb.DeleteRangeResponse>;
   /**
-   * Each event once, in order, from `startRevision` on; leaving the loop ends the watch. It ends
-   * after a response with `canceled`. Throws once the caller has given up.
+   * Yields each event once, in order, starting at `startRevision`. Breaking out of the loop cancels
+   * the watch. The iteration finishes after a response with `canceled`, and throws once the caller
+   * has cancelled.
    */
   watch(request: WatchStart): AsyncIterable<pb.WatchResponse>;
   /**
-   * Carries out a transaction though the caller may have given up. Never rejects: what cannot be
-   * withdrawn ends with its lease.
+   * Runs a cleanup transaction even if the caller has cancelled. Never rejects: a key that cannot
+   * be deleted expires with its lease.
    */
   withdraw(request: Init<pb.TxnRequest>): Promise<void>;
 }

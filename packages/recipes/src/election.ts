@@ -1,6 +1,6 @@
 /**
- * Elections: candidates queue under a name, the oldest one leads until it resigns or its lease has
- * ended. Observers see every leader and every new proposal of it.
+ * Leader election. Candidates queue under a name, and the oldest is the leader until it resigns or
+ * its lease expires or is revoked. Observers see every leader and every value it proclaims.
  */
 
 import { equalBytes } from "@kvorum/base";
@@ -24,14 +24,15 @@ type Header = pb.ResponseHeader | null;
 
 export interface WonElection {
   readonly leader: v3electionpb.LeaderKey;
-  /** Of the answer that gave the place in the queue. */
+  /** Header of the response that enqueued the candidate. */
   readonly header: Header;
 }
 
 /**
- * Waits until the candidate leads; a caller that gives up withdraws its candidacy.
+ * Waits until the candidate is the leader. If the caller cancels, the candidate is withdrawn.
  *
- * @throws RequestError ElectionNotLeader when the lease ended meanwhile; what `calls` rejects with.
+ * @throws RequestError ElectionNotLeader if the lease is lost while waiting, or any error from
+ *   `calls`.
  */
 export async function campaign(
   calls: RecipeCalls,
@@ -54,16 +55,16 @@ export async function campaign(
 }
 
 /**
- * Gives the leadership a new value.
+ * Updates the leader's value.
  *
- * @throws RequestError ElectionNotLeader when it has ended; what `calls` rejects with.
+ * @throws RequestError ElectionNotLeader if leadership was lost, or any error from `calls`.
  */
 export async function proclaim(
   calls: RecipeCalls,
   { key, rev, lease }: Pick<v3electionpb.LeaderKey, "key" | "rev" | "lease">,
   value: Uint8Array,
 ): Promise<Header> {
-  // Whoever does not know the lease must not take the key off it.
+  // If the caller does not know the lease, the put must not detach the key from it.
   const bound = lease === 0n ? { ignoreLease: true } : { lease };
   const response = await calls.txn({
     compare: [isCreatedAt(key, rev)],
@@ -73,7 +74,7 @@ export async function proclaim(
   return response.header;
 }
 
-/** Ends the leadership; does nothing if it ended already. */
+/** Gives up leadership. Does nothing if it was already lost. */
 export async function resign(
   calls: RecipeCalls,
   { key, rev }: Pick<v3electionpb.LeaderKey, "key" | "rev">,
@@ -87,7 +88,7 @@ export interface ObservedLeader {
   readonly kv: mvccpb.KeyValue;
 }
 
-/** @throws RequestError ElectionNoLeader; what `calls` rejects with. */
+/** @throws RequestError ElectionNoLeader, or any error from `calls`. */
 export async function currentLeader(calls: RecipeCalls, name: Uint8Array): Promise<ObservedLeader> {
   const leader = await findLeader(calls, name);
   if (leader.kv === null) throw new RequestError("ElectionNoLeader");
@@ -143,7 +144,7 @@ export async function* observeLeadership(
         }
         if (kv !== null) yield { header: response.header, kv };
       }
-      // What was compacted is no loss: the next look shows how things stand.
+      // Missing compacted events is harmless: the next iteration reads the current state.
       hasEnded ||= response.compactRevision !== 0;
       if (hasEnded || response.canceled) break;
     }

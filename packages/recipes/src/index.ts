@@ -1,4 +1,4 @@
-/** Locks and elections on any store that a RecipeCalls reaches. */
+/** Locks and elections on any store accessible through RecipeCalls. */
 export type { RecipeCalls, WatchStart } from "./calls.ts";
 export {
   campaign,

@@ -1,6 +1,7 @@
 /**
- * A lock that belongs to a lease: it is held until its key is deleted or the lease has ended. What
- * it protects must check the lock's revision, since the holder may learn late that it lost the lease.
+ * A lock tied to a lease. It is held until its key is deleted or the lease expires or is revoked.
+ * The protected resource must check the lock's revision as a fencing token, because the holder may
+ * notice late that it has lost the lease.
  */
 
 import { type etcdserverpb, RequestError } from "@kvorum/proto";
@@ -8,18 +9,21 @@ import type { RecipeCalls } from "./calls.ts";
 import { type Candidate, enqueue, leave, waitForPredecessors } from "./queue.ts";
 
 export interface AcquiredLock {
-  /** Deleting it gives the lock back. */
+  /** Deleting this key releases the lock. */
   readonly key: Uint8Array;
-  /** Create revision of the key: larger for every later holder, so it can fence off earlier ones. */
+  /**
+   * The key's create revision. It increases with each holder, so it can be used as a fencing token.
+   */
   readonly revision: number;
-  /** Of the answer that gave the lock. */
+  /** Header of the response that granted the lock. */
   readonly header: etcdserverpb.ResponseHeader | null;
 }
 
 /**
- * Waits for the lock; a caller that gives up loses its place in the queue.
+ * Waits for the lock. If the caller cancels, it is removed from the queue.
  *
- * @throws RequestError SessionExpired when the lease ended meanwhile; what `calls` rejects with.
+ * @throws RequestError SessionExpired if the lease is lost while waiting, or any error from
+ *   `calls`.
  */
 export async function acquireLock(calls: RecipeCalls, candidate: Candidate): Promise<AcquiredLock> {
   const waiter = await enqueue(calls, candidate, new Uint8Array(0));
@@ -34,7 +38,10 @@ export async function acquireLock(calls: RecipeCalls, candidate: Candidate): Pro
   }
 }
 
-/** Takes the lock if nobody has it or waits for it; null otherwise. What `calls` rejects with. */
+/**
+ * Acquires the lock if it has no holder or waiters, and otherwise returns null. Propagates errors
+ * from `calls`.
+ */
 export async function tryLock(
   calls: RecipeCalls,
   candidate: Candidate,

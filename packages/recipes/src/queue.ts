@@ -1,7 +1,7 @@
 /**
- * The order behind locks and elections: each participant puts a key of its own under a common prefix,
- * attached to its lease, and the key with the smallest create revision has the turn. Waiting means
- * watching the next older key until it is deleted, so that each release wakes one waiter only.
+ * The wait queue underlying locks and elections. Each participant puts a key under a common prefix
+ * and attaches it to its lease. The key with the lowest create revision is the owner. Each waiter
+ * watches its immediate predecessor for deletion, so a release wakes only one waiter.
  */
 
 import { bytesToLatin1, concatBytes, equalBytes, utf8ToBytes } from "@kvorum/base";
@@ -12,26 +12,26 @@ import type { RecipeCalls } from "./calls.ts";
 
 export interface Waiter {
   readonly key: Uint8Array;
-  /** Create revision of the key: the place in the order. */
+  /** The key's create revision, which determines its queue position. */
   readonly revision: number;
-  /** What the key held when the place was taken. */
+  /** The key's value at the time of enqueueing. */
   readonly value: Uint8Array;
-  /** Of the answer that gave the place. */
+  /** Header of the enqueue response. */
   readonly header: pb.ResponseHeader | null;
-  /** Nobody is in front. */
+  /** Whether the waiter has no predecessors. */
   readonly isFirst: boolean;
 }
 
 export interface Candidate {
   readonly name: Uint8Array;
-  /** Must be granted; the place ends with it. */
+  /** An existing lease. The waiter key is attached to it. */
   readonly leaseId: bigint;
 }
 
 const SLASH = 0x2f;
 const NO_BYTES = new Uint8Array(0);
 
-/** The keys under which those who want `name` queue. */
+/** Returns the key range of the queue for `name`. */
 export function queueRange(name: Uint8Array): { key: Uint8Array; rangeEnd: Uint8Array } {
   const key = new Uint8Array(name.length + 1);
   const rangeEnd = new Uint8Array(name.length + 1);
@@ -43,8 +43,8 @@ export function queueRange(name: Uint8Array): { key: Uint8Array; rangeEnd: Uint8
 }
 
 /**
- * Whether a key below the name is a place: it is named for the lease that it ends with, as Go's clients
- * do it too. Any other key is somebody else's, and in nobody's way.
+ * Whether a key under the prefix is a waiter key, meaning that it is named after the lease it is
+ * attached to, as in the Go client. Other keys are unrelated and block no waiter.
  */
 export function isWaiter(name: Uint8Array, { key, lease }: mvccpb.KeyValue): boolean {
   if (lease === 0n) return false;
@@ -53,18 +53,21 @@ export function isWaiter(name: Uint8Array, { key, lease }: mvccpb.KeyValue): boo
 }
 
 export interface FoundWaiter {
-  /** Null: there is no such place. */
+  /** Null if there is no such waiter. */
   readonly kv: mvccpb.KeyValue | null;
-  /** False where other keys were in front: the place came without its value. */
+  /** False if unrelated keys came first, in which case the waiter was read without its value. */
   readonly hasValue: boolean;
-  /** Of the first answer. */
+  /** Header of the first response. */
   readonly header: pb.ResponseHeader | null;
 }
 
-/** Keys that are asked for at a time where others lie among the places. */
+/** Maximum page size when unrelated keys are mixed in with the waiter keys. */
 const MAX_PAGE_KEYS = 1_000;
 
-/** The oldest place, which has the turn; with `before`, the youngest of those that are older than that. */
+/**
+ * Finds the oldest waiter, which is the owner. With `before`, finds the newest waiter created
+ * before that revision.
+ */
 export async function findWaiter(
   calls: RecipeCalls,
   name: Uint8Array,
@@ -93,7 +96,10 @@ export async function findWaiter(
   }
 }
 
-/** True while `key` is the one that was created at `revision`; 0: while there is none. */
+/**
+ * A comparison that holds if `key` was created at `revision`. Revision 0 means that the key does
+ * not exist.
+ */
 export function isCreatedAt(key: Uint8Array, revision: number): Init<pb.Compare> {
   return {
     key,
@@ -108,7 +114,7 @@ export function waiterKey({ name, leaseId }: Candidate): Uint8Array {
   return concatBytes([queueRange(name).key, utf8ToBytes(BigInt.asUintN(64, leaseId).toString(16))]);
 }
 
-/** Takes a place at the end, or finds the one that the lease has already. */
+/** Adds a waiter to the end of the queue, or returns the lease's existing waiter. */
 export async function enqueue(
   calls: RecipeCalls,
   { name, leaseId }: Candidate,
@@ -144,8 +150,8 @@ export async function enqueue(
 }
 
 /**
- * Resolves when every older key is gone and the own one is still there, with the answer that says
- * so; null where the own one is gone too.
+ * Waits until all older waiter keys are deleted. Returns the response confirming that this waiter's
+ * key still exists, or null if it was deleted too.
  */
 export async function waitForPredecessors(
   calls: RecipeCalls,
@@ -161,7 +167,7 @@ export async function waitForPredecessors(
   return own.kvs[0]?.createRevision === waiter.revision ? own : null;
 }
 
-/** Resolves when the one who has the turn now has left it; at once where nobody has it. */
+/** Resolves when the current owner leaves the queue, or immediately if there is no owner. */
 export async function waitForOwner(calls: RecipeCalls, name: Uint8Array): Promise<void> {
   let owner = await findWaiter(calls, name);
   const revision = owner.kv?.createRevision;
@@ -178,14 +184,14 @@ async function waitForDelete(
 ): Promise<void> {
   for await (const response of calls.watch({ key, startRevision })) {
     if (response.events.some(({ type }) => type === mvccpb.EventType.DELETE)) return;
-    // What was compacted meanwhile may hold the deletion: look at the queue again.
+    // The deletion may have been compacted, so check the queue again.
     if (response.compactRevision !== 0) return;
     if (response.canceled) break;
   }
   throw new RequestError("LostWatcher");
 }
 
-/** Leaves the queue, where the place is still this one. */
+/** Deletes the waiter key if it still has the same create revision. */
 export function leave(calls: RecipeCalls, waiter: Pick<Waiter, "key" | "revision">): Promise<void> {
   return calls.withdraw(leaving(waiter));
 }

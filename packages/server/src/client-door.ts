@@ -1,6 +1,6 @@
 /**
- * The client listeners without a member behind them, for a process that forwards clients to the
- * members: the same ports, TLS settings and protocols.
+ * Client listeners without a member, for a process that proxies clients to the members. They use
+ * the same ports, TLS settings and protocols as a member's.
  */
 
 import { systemClock, systemTimers } from "@kvorum/http2";
@@ -13,15 +13,18 @@ import { createListeners } from "./listeners/listeners.ts";
 import { createTls } from "./tls/create-tls.ts";
 
 export interface ClientDoor {
-  /** What members are asked with, under the peer TLS settings. */
+  /** The client for requests to members. Uses the peer TLS settings. */
   readonly peerRequests: HttpPeerRequests;
-  /** Connections that came since the ports were bound are served now. */
+  /** Starts serving, including connections accepted since the ports were bound. */
   serve(servers: ProtocolServers): void;
-  /** Resolves when the ports are free. */
+  /** Resolves when the ports have been released. */
   close(): Promise<void>;
 }
 
-/** @param maxConnections - of all clients. @throws what creating TLS or binding a port fails with */
+/**
+ * @param maxConnections - the limit across all clients.
+ * @throws if setting up TLS or binding a port fails.
+ */
 export async function openClientDoor(
   config: ServerConfig,
   logger: Logger,

@@ -1,7 +1,7 @@
 /**
- * Everything of a member that speaks HTTP/1.1, put together: the JSON gateway with its WebSockets,
- * health, version, metrics and debug pages, each kind of listener with its own router. Listeners
- * hand accepted sockets to the endpoints; nothing here binds a port.
+ * Assembles a member's HTTP/1.1 services: the JSON gateway with its WebSockets, and the health,
+ * version, metrics and debug endpoints. Each kind of listener has a dedicated router. Listeners
+ * pass accepted sockets to the endpoints, so nothing here binds a port.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -30,7 +30,7 @@ import { answerVersion } from "./http/version-answer.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
 import { CallLog } from "./services/slow-calls.ts";
 
-/** What the gRPC receive limit adds to --max-request-bytes. */
+/** The amount by which the gRPC receive limit exceeds --max-request-bytes. */
 const REQUEST_OVERHEAD_BYTES = 512 * 1024;
 
 export interface HttpEdgesOptions {
@@ -53,11 +53,14 @@ export interface HttpEdgesOptions {
   readonly log: Logger;
   /** Contains the routes of the v2 API and of extensions. The built-in routes are added to it. */
   readonly httpRoutes: RouteTable;
-  /** The peer protocol: answers a request on a peer listener, or gives false. */
+  /** The peer protocol's handler. Returns false if it does not handle the request. */
   readonly peer: (request: IncomingMessage, response: ServerResponse) => boolean;
-  /** A call through the gateway ended; for latency histograms. */
+  /** Called when a gateway call finishes. Used for latency histograms. */
   readonly callEnded?: (path: string, status: number, durationMs: number) => void;
-  /** A gRPC handler threw in a call through the gateway: a bug. Logged, unless this is given. */
+  /**
+   * Called when a gRPC handler throws during a gateway call, which indicates a bug. By default the
+   * error is logged.
+   */
   readonly handlerFailed?: (path: string, error: unknown) => void;
 }
 
@@ -67,7 +70,7 @@ export interface HttpEdges {
   readonly peer: HttpEndpoint;
   /** The client router, for requests that come over HTTP/2. */
   readonly clientHandler: HttpHandler;
-  /** Null when the gateway is switched off. */
+  /** Null if the gateway is disabled. */
   readonly gateway: Gateway | null;
 }
 

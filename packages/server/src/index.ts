@@ -1,6 +1,6 @@
 /**
- * Embedding: a whole server inside another Node program. Experimental: the settings are those of
- * the flags (`ServerConfig`), and may still change their shape.
+ * API for embedding a complete server in another Node.js application. Experimental: the settings
+ * mirror the flags (`ServerConfig`), and their structure may still change.
  */
 
 export { Logger } from "@kvorum/telemetry";

@@ -1,6 +1,6 @@
 /**
- * Connects the families to where the figures are kept. Figures that others count are read when
- * somebody scrapes; only what has no other home is updated as it happens, by the member.
+ * Connects the metric families to their data sources. Values that other components already track
+ * are read at scrape time. The member updates the remaining metrics as events occur.
  */
 
 import type { GrpcRoutes, Http2Server } from "@kvorum/http2";
@@ -21,7 +21,7 @@ export interface MetricSources {
   readonly member: GrpcMember;
   readonly routes: GrpcRoutes;
   readonly http2: Http2Server;
-  /** Null when the gateway is switched off. */
+  /** Null if the gateway is disabled. */
   readonly gateway: Gateway | null;
   readonly watchStreams: WatchStreamsGauge;
   readonly featureGates: readonly {

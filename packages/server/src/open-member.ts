@@ -1,4 +1,4 @@
-/** A member with all that production gives it: the disk, the connections to its peers, chance. */
+/** Opens a member with its production dependencies: the disk, peer connections and randomness. */
 
 import { isIP } from "node:net";
 import { resolve } from "node:path";
@@ -35,14 +35,14 @@ export interface OpenedMember {
 
 export interface MemberSurroundings {
   readonly metrics: ServerMetrics;
-  /** Null: the log says who the member is. */
+  /** Null if the WAL provides the member's identity. */
   readonly bootstrap: Bootstrap | null;
   readonly tls: MemberTls;
-  /** Null: tokens come from the log. */
+  /** Null if tokens come from the log. */
   readonly tokens: TokenAuthority | null;
   readonly names: AddressBook;
   readonly proposalHooks: Pick<MemberWorld, "entryTimes" | "wrapWaiter">;
-  /** Takes what ended the member. */
+  /** Receives the error that stopped the member. */
   readonly report: (error: unknown) => void;
 }
 
@@ -52,7 +52,8 @@ export async function openMember(
   ports: Ports,
   { metrics, bootstrap, tls, tokens, names, proposalHooks, report }: MemberSurroundings,
 ): Promise<OpenedMember> {
-  // Node seeds it from the system's entropy. `node:crypto` would have to be loaded for no more.
+  // Node.js seeds Math.random from system entropy. Using it avoids loading `node:crypto` just for
+  // this.
   const newSeed = (): number => Math.floor(Math.random() * 2 ** 32);
   const { fileSystem, engine } = ports.storage ?? diskStorage(config, ports.timers);
   const opened: { transport: HttpTransport | null; member: GrpcMember | null } = {
@@ -132,7 +133,7 @@ function diskStorage(config: ServerConfig, timers: Timers): NonNullable<Ports["s
   return { fileSystem, engine };
 }
 
-/** The first of the advertised peer URLs that names an address of this machine. */
+/** Returns the host of the first advertised peer URL that is an IP address, or null. */
 function advertisedAddress(urls: ServerConfig["initialAdvertisePeerUrls"]): string | null {
   return urls.find(({ hostname }) => isIP(hostname) !== 0)?.hostname ?? null;
 }

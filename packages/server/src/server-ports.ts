@@ -1,4 +1,4 @@
-/** What a server takes of the machine, or of the program that starts it. */
+/** The dependencies that a server gets from the host or the embedding application. */
 
 import type { Clock, Timers } from "@kvorum/base";
 import type { PeerRequests, PeerTransport } from "@kvorum/peer";
@@ -7,21 +7,24 @@ import type { Discover } from "./cluster/discovery.ts";
 import type { Extension } from "./extensions/extension.ts";
 import type { Heap } from "./memory/heap-budget.ts";
 
-/** What of the surroundings a program may bring itself. */
+/** The dependencies that an application can supply. */
 export interface Ports {
   readonly clock: Clock;
   readonly timers: Timers;
   /** Must be the list that was passed to `decideStart`. */
   readonly extensions?: readonly Extension[];
-  /** Without it, settings that ask for discovery are refused. */
+  /** If absent, settings that enable discovery are rejected. */
   readonly discover?: Discover;
-  /** Where the data lies; by default on the machine's disk. */
+  /** Where the data is stored. Defaults to the local disk. */
   readonly storage?: { readonly fileSystem: FileSystem; readonly engine: BackendEngine };
   /** The heap that admission control protects. Defaults to the heap of this process. */
   readonly heap?: Heap;
-  /** Called at most once: the member is open, and serves nobody until it hears of a leader. */
+  /**
+   * Called at most once, if the member is open but cannot serve clients until it learns of a
+   * leader.
+   */
   readonly awaitingLeader?: () => void;
-  /** Stands between a member and the others: for tests that cut them off. */
+  /** Wraps communication with peers, so that tests can simulate partitions. */
   readonly peers?: {
     readonly transport: (memberId: bigint, inner: PeerTransport) => PeerTransport;
     readonly requests: (inner: PeerRequests) => PeerRequests;

@@ -1,11 +1,13 @@
 /**
- * A whole server: a member, its services, its listeners, and the order in which they start and
- * stop. The etcd command runs one as a process; a test or a program may run one inside itself.
+ * A complete server: a member, its services and listeners, and their startup and shutdown order.
+ * The etcd command runs one as a process. Tests and applications can embed one.
  *
- * Start: ports are bound first, so that a port in use is found before anything is written, here or at
- * a discovery service; then the member opens its disk and publishes itself; then connections, which
- * waited, are served.
- * Stop: nothing new is accepted, watches are ended, requests may finish, then the member ends.
+ * Startup binds the ports first, so that a port conflict is detected before anything is written
+ * locally or to a discovery service. The member then opens its storage and publishes itself, and
+ * finally the held connections are served.
+ *
+ * Shutdown stops accepting new work, closes watches, lets in-flight requests finish, and then stops
+ * the member.
  */
 
 import { readFileSync, realpathSync } from "node:fs";
@@ -65,16 +67,18 @@ import { shutDown } from "./shutdown.ts";
 import { createTls, type MemberTls, type TlsPorts, TlsRefused } from "./tls/create-tls.ts";
 import { V2_ROUTES, V2Api } from "./v2/v2-api.ts";
 
-/** A request may be that much larger on the wire than the log entry it becomes. */
+/** How much larger a request may be on the wire than the resulting log entry. */
 const GRPC_OVERHEAD_BYTES = 512 * 1024;
-/** What --max-concurrent-streams can at most announce. */
+/** Upper bound on the advertised value of --max-concurrent-streams. */
 const MAX_ANNOUNCED_STREAMS = 10_000;
-/** In force for --grpc-keepalive-min-time=0, as in grpc-go. */
+/** Used if --grpc-keepalive-min-time=0, as in grpc-go. */
 const LIBRARY_PING_MIN_INTERVAL_MS = 300_000;
-/** File descriptors that are not for client connections: files, peers, listeners. */
+/** File descriptors reserved for files, peers and listeners rather than client connections. */
 const RESERVED_DESCRIPTORS = 150;
 
-/** A handler threw something that is no request error: a bug, after which nothing is certain. */
+/**
+ * A handler threw something other than a request error. This is a bug and leaves the state unknown.
+ */
 class HandlerError extends Error {
   override readonly name = "HandlerError";
 
@@ -87,20 +91,20 @@ class HandlerError extends Error {
 
 export interface RunningServer {
   readonly member: GrpcMember;
-  /** Ports of --listen-client-urls as bound, in their order; 0 for a Unix socket. */
+  /** The bound ports of --listen-client-urls, in order, with 0 for a Unix socket. */
   readonly clientPorts: readonly number[];
   /**
-   * Resolves with the error that ended the member, a MemberRemoved where the cluster has removed
-   * it; never on a stop that was asked for.
+   * Resolves with the error that stopped the member, which is MemberRemoved if the cluster removed
+   * it. Does not resolve on a requested shutdown.
    */
   readonly failure: Promise<unknown>;
-  /** Ends everything in order; resolves when all is on disk and every socket is closed. */
+  /** Shuts down gracefully. Resolves when all data is on disk and every socket is closed. */
   stop(): Promise<void>;
 }
 
 /**
- * Opens the member and serves it; resolves when clients are served.
- * @throws StartRefused (logged); what opening the disk or binding a port fails with.
+ * Opens the member and starts serving. Resolves once clients are being served.
+ * @throws StartRefused (already logged), or the error from opening storage or binding a port.
  */
 export async function startServer(
   config: ServerConfig,
@@ -131,8 +135,9 @@ async function start(config: ServerConfig, logger: Logger, ports: Ports): Promis
     for (const listener of listeners.all) await listener.listen();
   };
   try {
-    // A port in use must not cost a token. Without one, the members of a new cluster that ask each other
-    // now are refused at once by those that are no further; a bound port would have them wait.
+    // With a discovery token, bind first so that a port conflict does not use up the token.
+    // Otherwise bind afterwards, so that new members probing each other get an immediate connection
+    // refused from peers at the same stage. A bound port would make them wait.
     const isBoundFirst = isTokenNeeded(config);
     if (isBoundFirst) await listen();
     const bootstrap = await bootstrapOf(config, logger, ports, { tls, names });
@@ -151,7 +156,10 @@ async function start(config: ServerConfig, logger: Logger, ports: Ports): Promis
   }
 }
 
-/** The store stays in memory. @throws StartRefused, logged */
+/**
+ * Locks the store in memory.
+ * @throws StartRefused, logged
+ */
 function lockStore({ disk }: GrpcMember, logger: Logger): void {
   try {
     lockMappedFile(realpathSync(join(disk.directory.snapDirectory, LMDB_FILE)));
@@ -194,17 +202,20 @@ function openTokens(config: ServerConfig, logger: Logger, { clock }: Ports): Tok
   }
 }
 
-/** What is there before the member. */
+/** The dependencies that are created before the member. */
 interface Foundation {
   readonly listeners: Listeners;
   readonly tls: MemberTls;
-  /** Where the host names of peers lead. */
+  /** Resolves the host names of peers. */
   readonly names: AddressBook;
-  /** Null: tokens come from the log. */
+  /** Null if tokens come from the log. */
   readonly tokens: TokenAuthority | null;
-  /** Null: the log says it. */
+  /** Null if the WAL provides the member's identity. */
   readonly bootstrap: Bootstrap | null;
-  /** There was a log; a bootstrap then only stands in where a crash left that without entries. */
+  /**
+   * Whether a WAL already existed. If so, `bootstrap` is used only if a crash left the WAL without
+   * entries.
+   */
   readonly isRestart: boolean;
 }
 
@@ -265,7 +276,7 @@ async function serve(
     const routes = extensions.attach(member, services.routes, passwords);
     const http2 = createHttp2(config, logger, ports, routes, member, {
       grpc,
-      // Over HTTP/2 by ALPN; a port for gRPC alone serves nothing else.
+      // Plain HTTP requests over HTTP/2, negotiated by ALPN. A gRPC-only port does not serve them.
       onHttpRequest:
         config.listenClientHttpUrls.length > 0
           ? null
@@ -318,7 +329,7 @@ async function serve(
         isEnabled: config.featureGates[name as FeatureGate],
       })),
     });
-    // A quorum may need this member before it can serve anybody.
+    // Serve peers first, because the quorum may need this member before it can serve clients.
     routePeers(logger, listeners, edges);
     if (config.featureGates.InitialCorruptCheck && isRestart) {
       const difference = await member.checkBeforeServing();
@@ -466,7 +477,7 @@ function createEdges(
   });
 }
 
-/** Connections that waited are served now, each kind of listener by its own protocols. */
+/** Starts serving the peer and metrics listeners, including their held connections. */
 function routePeers(logger: Logger, listeners: Listeners, edges: HttpEdges): void {
   for (const listener of listeners.peer) {
     listener.serve({ http2: null, http: edges.peer.server });

@@ -1,6 +1,7 @@
 /**
- * How a server ends: nothing new is accepted, another voter leads, watches and the like are ended,
- * requests may finish, then the member ends, and with it the links to its peers.
+ * Graceful shutdown: stop accepting new work, transfer leadership to another voter, close watches
+ * and other long-lived streams, let in-flight requests finish, then stop the member and its peer
+ * connections.
  */
 
 import { afterAttentive, type TimerHandle, type Timers } from "@kvorum/base";
@@ -24,13 +25,13 @@ export interface ServerParts {
   readonly edges: HttpEdges;
   readonly member: GrpcMember;
   readonly services: Services;
-  /** Null where it is switched off. */
+  /** Null if the v2 API is disabled. */
   readonly v2: V2Api | null;
   readonly extensions: Pick<ExtensionRuntime, "beginShutdown" | "stop">;
   readonly closePeerRequests: () => void;
 }
 
-/** Resolves when all is on disk and every socket is closed. */
+/** Shuts the server down. Resolves when all data is on disk and every socket is closed. */
 export async function shutDown(parts: ServerParts): Promise<void> {
   const { config, logger, timers, listeners, http2, edges, member, closePeerRequests } = parts;
   const names = {
@@ -47,7 +48,7 @@ export async function shutDown(parts: ServerParts): Promise<void> {
   const graceMs = member.requestTimeoutMs;
   await writeLeases(member, timers);
   await handOver(member, logger, timers);
-  // Clients are not cut for a time in which it was this process that stood still.
+  // Time during which this process was suspended does not count against the clients' grace period.
   const after = (delayMs: number, callback: () => void): TimerHandle =>
     afterAttentive(timers, delayMs, callback);
   const drained = Promise.all([
@@ -55,7 +56,7 @@ export async function shutDown(parts: ServerParts): Promise<void> {
     edges.client.close(graceMs, after),
     edges.metrics.close(graceMs, after),
   ]);
-  // Their clients know by now that they have to open them elsewhere.
+  // By now, clients have been notified to reopen these streams on another member.
   parts.v2?.close();
   parts.services.endStreams();
   await drained;
@@ -64,12 +65,16 @@ export async function shutDown(parts: ServerParts): Promise<void> {
   closePeerRequests();
   parts.services.stop();
   await member.stop();
-  // Streams of other members would hold it open; they know by now that this one is gone.
+  // Skip the grace period. Peer streams would keep the server open, and the peers already know that
+  // this member has stopped.
   await edges.peer.close(0, (delayMs, callback) => timers.after(delayMs, callback));
   logger.info("closed etcd server", names);
 }
 
-/** Whoever leads next takes leases over as they stand, not with a new life; no quorum, no matter. */
+/**
+ * Checkpoints the leases, so that the next leader keeps their remaining TTLs instead of resetting
+ * them. This is best effort and times out without a quorum.
+ */
 function writeLeases(member: GrpcMember, timers: Timers): Promise<void> {
   return new Promise((resolve, reject) => {
     const timer = timers.after(member.settings.electionTimeoutMs, resolve);
@@ -80,7 +85,10 @@ function writeLeases(member: GrpcMember, timers: Timers): Promise<void> {
   });
 }
 
-/** A leader that stops lets another voter lead first, so that nobody waits for an election. */
+/**
+ * Transfers leadership to another voter before a leader stops, so that clients do not wait for an
+ * election.
+ */
 async function handOver(member: GrpcMember, logger: Logger, timers: Timers): Promise<void> {
   const local = { "local-member-id": memberIdText(member.id) };
   if (!member.isLeader) {
@@ -103,7 +111,8 @@ async function handOver(member: GrpcMember, logger: Logger, timers: Timers): Pro
       timer.cancel();
       done(true);
     });
-    // Raft gives up after one election timeout. Where all members stop at once, nobody takes over.
+    // Raft aborts the transfer after one election timeout. If all members stop together, none takes
+    // over.
     const timer = timers.after(2 * member.settings.electionTimeoutMs, () => {
       giveUp();
       done(false);

@@ -1,7 +1,7 @@
 /**
- * CRC-32C with the processor's own instruction where that pays: the call into native code costs
- * about 0.12 us whatever the length, the table form about 0.75 us a KiB, so they meet near 256
- * bytes (measured on Node 20, x64).
+ * CRC-32C that uses the CPU instruction when that is faster. A native call costs about 0.12 us
+ * regardless of length and the table-based version about 0.75 us per KiB, so they break even near
+ * 256 bytes (measured on Node 20, x64).
  */
 
 import { type Crc32c, crc32cRange } from "@kvorum/base";
@@ -15,7 +15,7 @@ export const fastCrc32c: Crc32c = (bytes, seed = 0) =>
     ? crc32cRange(bytes, 0, bytes.length, seed)
     : nativeCrc32c(bytes, seed);
 
-/** The same over `start..end` of `bytes`. */
+/** Like `fastCrc32c`, for the range `start..end` of `bytes`. */
 export function fastCrc32cRange(
   bytes: Uint8Array,
   start: number,

@@ -1,17 +1,17 @@
 /**
- * A member's directory (docs/spec/disk-format.md 1 and 2):
+ * A member's data directory (docs/spec/disk-format.md 1 and 2):
  *
- * ```
- * <data>/member/kvorum.lock    held locked while a member of this package runs
- * <data>/member/snap/          .snap files; kvorum.mdb is our store; `db` is a Go member's
- * <data>/member/wal/           the log, unless it has a directory of its own
- * ```
- * Exclusion: the lock on kvorum.lock keeps a second member of ours out, the locks on the log
- * segments a Go member as well (same kind, see wal/). Both are open-file-description locks, so the
- * kernel gives them back however the process ends; there is no stale lock to judge.
+ *   <data>/member/kvorum.lock    locked while a Kvorum member runs
+ *   <data>/member/snap/          .snap files; kvorum.mdb is our store; `db` is a Go member's
+ *   <data>/member/wal/           the WAL, unless it has a separate directory
  *
- * A Go member's `db` is never opened for writing here. Which stores are there is reported, and the
- * caller decides: `bbolt` alone means a take-over, `both` is ambiguous and must not be guessed.
+ * The lock on kvorum.lock excludes a second Kvorum member. The locks on the WAL segments also
+ * exclude a Go member, which uses the same lock type (see wal/). Both are open file description
+ * locks, so the kernel releases them however the process exits and they are never stale.
+ *
+ * A Go member's `db` is never opened for writing here. This module reports which stores exist and
+ * the caller decides: `bbolt` alone means a takeover, while `both` is ambiguous and must not be
+ * resolved by guessing.
  */
 
 import { join } from "node:path";
@@ -21,9 +21,9 @@ import type { FileSystem, OpenFile } from "./file-system.ts";
 import { Wal } from "./wal/wal.ts";
 
 export const BBOLT_FILE = "db";
-/** What becomes the directory member when a restore is complete. */
+/** The temporary directory that is renamed to `member` when a restore completes. */
 export const RESTORED_PART = "member.tmp";
-/** In the directory member. */
+/** Name of the lock file in the `member` directory. */
 export const LOCK_FILE = "kvorum.lock";
 const PROBE_FILE = ".touch";
 
@@ -31,23 +31,29 @@ export interface DataDirectory {
   readonly path: string;
   readonly snapDirectory: string;
   readonly walDirectory: string;
-  /** A restart rather than a first start. This alone decides; a store without a log does not. */
+  /**
+   * True on a restart, false on first startup. Only the WAL determines this, not the presence of a
+   * store.
+   */
   readonly hasWal: boolean;
   readonly stores: "none" | "lmdb" | "bbolt" | "both";
-  /** Such as `drwxr-xr-x` when the group or others may enter, worth a warning; null otherwise. */
+  /**
+   * The mode, such as `drwxr-xr-x`, if group or others have access, which warrants a warning.
+   * Otherwise null.
+   */
   readonly tooOpenMode: string | null;
-  /** Gives the lock back. */
+  /** Releases the lock. */
   release(): void;
 }
 
 /**
- * Creates what is missing (mode 0700), checks that it can be written, and takes the lock.
+ * Creates missing directories (mode 0700), checks that they are writable, and acquires the lock.
  * @throws StorageError `locked`, `unusable`, `write-failed`
  */
 export function openDataDirectory(options: {
   fileSystem: FileSystem;
   path: string;
-  /** A directory for the log alone; it need not exist. */
+  /** A dedicated WAL directory. It need not exist. */
   walDirectory?: string;
 }): DataDirectory {
   const { fileSystem, path } = options;
@@ -84,7 +90,7 @@ export function openDataDirectory(options: {
   };
 }
 
-/** As `ls -l` writes it. */
+/** Formats a directory's mode like `ls -l`. */
 function directoryModeText(mode: number): string {
   let text = "d";
   for (let bit = 8; bit >= 0; bit--) text += (mode >> bit) & 1 ? "xwr"[bit % 3] : "-";
@@ -104,7 +110,7 @@ function takeLock(fileSystem: FileSystem, path: string): OpenFile {
   try {
     file = fileSystem.open(path, isThere ? "write" : "create");
   } catch (error) {
-    // Somebody created it between the two calls.
+    // Another process created the file between the two calls.
     if (!(error instanceof StorageError) || error.code !== "exists") throw error;
     file = fileSystem.open(path, "write");
   }

@@ -1,17 +1,18 @@
 /**
- * Trouble with the environment below the storage: the disk, the directory, the engine. After
- * `write-failed`, `sync-failed`, `engine-failed` and `commit-stalled` the object that threw
- * refuses everything: what reached the disk is unknown, a second attempt proves nothing (a kernel
- * may drop the dirty page and report success the next time), so the member stops and the log
- * decides at the next start. Damaged bytes are a CorruptionError of `base`, not a StorageError.
+ * Failures of the disk, the directory or LMDB. After `write-failed`, `sync-failed`, `engine-failed`
+ * or `commit-stalled`, the object that threw rejects all further operations. The state on disk is
+ * unknown, and a retry proves nothing, because the kernel may drop the dirty page and then report
+ * success. The member therefore stops and recovers from the log at the next startup.
+ *
+ * Corrupt data is reported with CorruptionError from `base`, not with StorageError.
  */
 
 export type StorageErrorCode =
-  /** The path is not there. */
+  /** The path does not exist. */
   | "not-found"
-  /** The path is there and must not be. */
+  /** The path already exists. */
   | "exists"
-  /** Another process, or another object of this one, holds the lock. */
+  /** Another process, or another object in this process, holds the lock. */
   | "locked"
   /** The directory cannot be used: permissions, not a directory, read-only. */
   | "unusable"
@@ -21,9 +22,9 @@ export type StorageErrorCode =
   | "write-failed"
   /** A data or directory sync returned an error. */
   | "sync-failed"
-  /** The key-value engine reported an error. */
+  /** LMDB reported an error. */
   | "engine-failed"
-  /** A commit of the key-value engine did not settle in time. */
+  /** An LMDB commit timed out. */
   | "commit-stalled"
   /** Used after close(), or after one of the errors above. */
   | "closed";
@@ -33,7 +34,7 @@ export class StorageError extends Error {
   readonly code: StorageErrorCode;
   /** The file or directory. */
   readonly path: string;
-  /** The system's name of the error, such as ENOSPC, or null. */
+  /** The system error code, such as ENOSPC, or null. */
   readonly systemCode: string | null;
 
   constructor(
@@ -65,7 +66,7 @@ export function systemCodeOf(error: unknown): string | null {
   return null;
 }
 
-/** Whether an operation failed for want of room, which a quota may limit as well. */
+/** Whether an operation failed because the disk is full or a disk quota is exceeded. */
 export function isOutOfSpace(error: unknown): boolean {
   const code = systemCodeOf(error);
   return code === "ENOSPC" || code === "EDQUOT";

@@ -1,13 +1,13 @@
 /**
- * The only door to the disk. Everything in this package reaches files through this port, so that
- * tests and the simulator can lose unsynced data, tear writes and inject errors.
+ * The file system interface. All file access in this package goes through it, so that tests and the
+ * simulator can drop unsynced data, tear writes and inject errors.
  *
- * Durability: bytes written are durable after a later successful sync of the file; names created,
- * renamed or removed are durable after a later successful sync of their directory. Before that,
- * a crash may keep or lose each 512-byte sector and each name on its own.
+ * Durability: written bytes are durable after a later successful sync of the file. Creates, renames
+ * and removals are durable after a later successful sync of the directory. Until then, a crash may
+ * keep or lose each 512-byte sector and each directory entry independently.
  *
- * All methods throw StorageError; the asynchronous ones hand it to their callback, which is never
- * called before the method has returned.
+ * All methods throw StorageError. Asynchronous methods pass it to their callback, which is never
+ * called synchronously.
  */
 
 export interface FileStatus {
@@ -23,48 +23,54 @@ export interface FileSystem {
    * write, mode 0600.
    */
   open(path: string, mode: "read" | "write" | "create"): OpenFile;
-  /** Names in the directory, in ascending order of UTF-16 units. */
+  /** Returns the names in the directory, sorted by UTF-16 code unit. */
   list(directory: string): readonly string[];
-  /** Null when the path is not there. */
+  /** Returns null if the path does not exist. */
   status(path: string): FileStatus | null;
-  /** Creates the directory and missing parents with mode 0700; no error when it is there. */
+  /** Creates the directory and missing parents with mode 0700. Succeeds if it already exists. */
   makeDirectory(path: string): void;
   /** Replaces `to` if it is a file. */
   rename(paths: { from: string; to: string }): void;
-  /** Removes a file; no error when it is not there. */
+  /** Removes a file. Succeeds if it does not exist. */
   remove(path: string): void;
-  /** Removes a directory with all that is in it; no error when it is not there. */
+  /** Removes a directory recursively. Succeeds if it does not exist. */
   removeTree(path: string): void;
   syncDirectory(path: string): void;
   syncDirectoryAsync(path: string, callback: (error: Error | null) => void): void;
-  /** Room for this process's files in a directory; infinite where nobody knows. Absent: the same. */
+  /**
+   * Free space available to this process in a directory. Infinite if unknown or if the method is
+   * absent.
+   */
   freeBytes?(directory: string): number;
 }
 
 export interface OpenFile {
-  /** As it was opened, or as renamedTo() said last. */
+  /** The path used to open the file, or the one last passed to renamedTo(). */
   readonly path: string;
-  /** Tells an open file its new name, so that errors name it rightly. */
+  /** Updates `path` after a rename, so that errors report the right name. */
   renamedTo(path: string): void;
   sizeBytes(): number;
-  /** Bytes from `offset`; fewer than `length` only at the end of the file. The caller owns them. */
+  /**
+   * Reads from `offset`, returning fewer than `length` bytes only at the end of the file. The
+   * caller owns the result.
+   */
   read(offset: number, length: number): Uint8Array;
-  /** Writes `length` bytes of `bytes` from its start (default: all of it) at `offset`. */
+  /** Writes the first `length` bytes of `bytes` (by default all of them) at `offset`. */
   write(offset: number, bytes: Uint8Array, length?: number): void;
-  /** The same through the thread pool. `bytes` must not change until the callback. */
+  /** Like `write`, but on the thread pool. `bytes` must not change until the callback runs. */
   writeAsync(offset: number, bytes: Uint8Array, callback: (error: Error | null) => void): void;
-  /** Cuts or extends with zeros. */
+  /** Truncates the file or extends it with zeros. */
   truncate(sizeBytes: number): void;
-  /** Data sync: contents and length. */
+  /** Syncs the contents and length, like fdatasync. */
   sync(): void;
   syncAsync(callback: (error: Error | null) => void): void;
   /**
-   * Takes an exclusive lock over the whole file without waiting: an open-file-description lock,
-   * the kind that a Go etcd takes on log segments. False when somebody else has it. The kernel
-   * releases it when the file is closed or the process ends in any way.
+   * Tries to acquire an exclusive lock on the whole file without blocking. Returns false if it is
+   * already held. It is an open file description lock, the type that Go etcd uses on WAL segments.
+   * The kernel releases it when the file is closed or the process exits for any reason.
    */
   lock(): boolean;
   unlock(): void;
-  /** Closing twice is harmless. */
+  /** Idempotent. */
   close(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * Room for what a member can do without: copies of the store that runs, and zeros ahead of its log. It
- * ends when it cannot write itself, so neither may fill the disk.
+ * Free-space checks for optional writes: copies of the live store and WAL preallocation. Neither
+ * may fill the disk, because the member stops when its own writes fail.
  */
 
 import { dirname } from "node:path";
@@ -18,7 +18,10 @@ export function hasRoom(fileSystem: Pick<FileSystem, "freeBytes">, copy: Planned
   return freeBytes >= copy.sizeBytes + SPARE_DISK_BYTES;
 }
 
-/** Bytes that may be filled ahead in a directory: the store needs as much as the log. */
+/**
+ * Bytes that may be preallocated in a directory: half the free space, since the store needs as much
+ * as the WAL.
+ */
 export function reservableBytes(
   fileSystem: Pick<FileSystem, "freeBytes">,
   directory: string,

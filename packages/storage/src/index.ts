@@ -1,4 +1,4 @@
-/** What the member keeps on disk: the log, snapshot files, and the key-value backends. */
+/** A member's on-disk storage: the WAL, snapshot files and the key-value backends. */
 export type {
   Amendment,
   AppliedMarker,

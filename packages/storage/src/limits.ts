@@ -1,51 +1,58 @@
-/** The limits of the package: unit, default, reason, and what happens at each. */
+/** The package's limits, each with its unit, rationale and behaviour at the limit. */
 
-/** Bytes. No segment gets more room; it is cut after the batch that fills it. etcd's figure. */
+/**
+ * Bytes. Maximum preallocated size of a segment, as in etcd. A segment is cut after the batch that
+ * fills it.
+ */
 export const WAL_SEGMENT_BYTES = 64_000_000;
 
 /**
- * Bytes of room in the segment that a start begins with. A start waits for its zeros, so there are
- * few; each segment after it is twice as large as the one before, up to WAL_SEGMENT_BYTES.
+ * Bytes preallocated in the first segment after startup. It is small because startup waits for the
+ * zero fill. Each later segment is twice as large as the previous one, up to WAL_SEGMENT_BYTES.
  */
 export const WAL_FIRST_ROOM_BYTES = 4_000_000;
 
-/** Bytes. One asynchronous write of zeros into the next segment: below a millisecond of disk time. */
+/**
+ * Bytes per asynchronous zero-fill write to the next segment. Takes under a millisecond of disk
+ * time.
+ */
 export const WAL_FILL_SLICE_BYTES = 1 << 20;
 
 /**
- * The next segment is zero-filled this many times faster than the present one fills up, so that
- * it is complete well before the cut without a burst of writes. At a cut before that (only when
- * the thread pool is stalled) the new segment grows by its own writes instead.
+ * The next segment is zero-filled this many times faster than the current one fills, so it is ready
+ * well before the cut without a burst of writes. If the cut comes first, which happens only when
+ * the thread pool is stalled, the new segment grows as it is written.
  */
 export const WAL_FILL_PACE = 2;
 
-/** Bytes of encoded records kept allocated between batches; a larger buffer is let go. */
+/** Bytes. Largest record encoding buffer retained between batches. A larger buffer is released. */
 export const WAL_RETAINED_BUFFER_BYTES = 4 << 20;
 
 /** Bytes read from a segment at a time. A record larger than that is read whole. */
 export const WAL_READ_WINDOW_BYTES = 1 << 20;
 
-/** Bytes. A disk write may tear at multiples of this offset in the file (a sector). */
+/** Bytes. Sector size: a write may be torn at file offsets that are multiples of it. */
 export const SECTOR_BYTES = 512;
 
 /**
- * Milliseconds without an answer from the engine after which a commit counts as failed. Only those
- * count in which the process ran. Longer than disks stand still that come back: one that is frozen
- * for a copy, or changes its path.
+ * Milliseconds after which a commit that LMDB has not finished fails, excluding time during which
+ * the process is suspended. It is longer than recoverable disk stalls, such as a freeze for a
+ * snapshot or a path failover.
  */
 export const COMMIT_TIMEOUT_MS = 60_000;
 
 /**
- * Changes of a batch that was kept open above which a thread hands them to the engine: the calling one
- * would be held for 10 ms and more. And changes that go to that thread at once.
+ * A batch that was kept open and has more changes than the first limit is written by a worker
+ * thread, because it would block the calling thread for 10 ms or more. The second limit is the
+ * number of changes per message to that thread.
  */
 export const LARGE_COMMIT_OPERATIONS = 20_000;
 export const LARGE_COMMIT_PART_OPERATIONS = 4096;
-/** The same two in bytes, for long values. */
+/** The same two limits in bytes, for large values. */
 export const LARGE_COMMIT_BYTES = 32 << 20;
 export const LARGE_COMMIT_PART_BYTES = 2 << 20;
 
-/** Bytes. Longest bucket key stored as it is; a longer one is stored as a prefix and a digest. */
+/** Bytes. Longest bucket key stored verbatim. A longer key is stored as a prefix and a digest. */
 export const ENGINE_KEY_BYTES = 1_900;
 
 /**
@@ -72,38 +79,38 @@ export const VERIFY_READ_AHEAD_BYTES = 64 << 10;
 export const VERIFY_SLICE_BYTES = 512 << 10;
 
 /**
- * Bytes of a record from which on it is appended. A plain put leaves room for one record in each page,
- * which is little with shorter ones, and allocates less.
+ * Bytes. Records at least this large are written in append mode. A plain put leaves space for one
+ * record unused in each page, which is little for smaller records, and it allocates less.
  */
 export const APPENDED_FROM_BYTES = 384;
 
-/** Read transactions at once, over all threads; the next one fails. */
+/** Maximum concurrent read transactions across all threads. Opening another fails. */
 export const ENGINE_READERS = 1024;
 
 /**
- * Reading of very many records: bytes of neighbouring pages that are read at once (no page is larger),
- * how many of these blocks one reader keeps, and how many branch pages.
+ * Cache sizes for bulk reads: bytes per block of adjacent pages (at least the largest page size),
+ * blocks per reader, and branch pages per reader.
  */
 export const PAGES_BLOCK_BYTES = 64 << 10;
 export const PAGES_BLOCKS = 8;
 export const PAGES_BRANCHES = 1024;
 
-/** Bytes of one arena chunk of an open batch. A larger value gets a chunk of its own. */
+/** Bytes per arena chunk of an open batch. A larger value gets a dedicated allocation. */
 export const BATCH_CHUNK_BYTES = 256 << 10;
 
 /** Bytes. Largest snapshot file read; etcd's own writer stays below 10 MB with 1000s of members. */
 export const SNAPSHOT_FILE_BYTES = 512 << 20;
 
 /**
- * What a copy of the store leaves free on the disk: the member writes on meanwhile, and ends when it
- * cannot.
+ * Bytes that a copy of the store must leave free on the disk. The member keeps writing during the
+ * copy and stops if a write fails.
  */
 export const SPARE_DISK_BYTES = 16 << 20;
 
 /**
- * From this length on a removed file gives its room back in the thread pool: the system takes up to half
- * a second for each gigabyte. Only where the disk has as much free and this margin, since whoever removes
- * a file on a full disk counts on its room at once.
+ * A deleted file of at least this size is freed on the thread pool, because the OS takes up to half
+ * a second per gigabyte. This applies only if the free space is at least the file size plus the
+ * margin, since a caller that deletes a file on a full disk needs the space immediately.
  */
 export const FREED_ASIDE_FROM_BYTES = 8 << 20;
 export const FREED_ASIDE_MARGIN_BYTES = 4 * WAL_SEGMENT_BYTES;

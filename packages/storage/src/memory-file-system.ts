@@ -1,7 +1,7 @@
 /**
- * Files in memory, for members that keep nothing: everything is durable at once and gone with the
- * object. A file takes the memory of what was written to it, not of its length, nor of zeros at its end:
- * segments of the log are made long in advance.
+ * An in-memory file system for members without disk storage. Writes are immediately durable and
+ * last as long as this object. A file uses memory only for the data written, not for its length or
+ * trailing zeros, because WAL segments are preallocated.
  */
 
 import { posix } from "node:path";
@@ -10,7 +10,7 @@ import { StorageError, type StorageErrorCode } from "./errors.ts";
 import type { FileStatus, FileSystem, OpenFile } from "./file-system.ts";
 
 interface FileNode {
-  /** From its start to the last byte that was written, but for zeros. */
+  /** The contents up to the last byte written, excluding trailing zero fill. */
   data: Uint8Array;
   written: number;
   sizeBytes: number;
@@ -190,7 +190,7 @@ class MemoryFile implements OpenFile {
   }
 }
 
-/** Each byte is the one before it, and the first is 0. */
+/** All bytes are zero if the first is 0 and each equals its predecessor. */
 function isZeros(bytes: Uint8Array): boolean {
   return bytes[0] === 0 && Buffer.compare(bytes.subarray(1), bytes.subarray(0, -1)) === 0;
 }

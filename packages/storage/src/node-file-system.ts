@@ -1,5 +1,5 @@
 /**
- * The FileSystem port over node:fs. Locks come from fs-native-extensions, since Node offers none.
+ * FileSystem implemented on node:fs. Locks use fs-native-extensions, since Node has no locking API.
  */
 
 import * as fs from "node:fs";
@@ -27,19 +27,22 @@ function failure(
 function freeBytesOf(directory: string): number {
   try {
     const { blocks, bfree, bavail, bsize } = fs.statfsSync(directory);
-    // Some file systems do not tell: they have no blocks at all.
+    // Some file systems report zero blocks, meaning that the free space is unknown.
     if (blocks === 0) return Number.POSITIVE_INFINITY;
-    // What file systems keep back is there for root.
+    // Root can also use the reserved blocks.
     return (process.getuid?.() === 0 ? bfree : bavail) * bsize;
   } catch {
     return Number.POSITIVE_INFINITY;
   }
 }
 
-/** The system frees a removed file within the call that closes it last. */
+/**
+ * Closes a descriptor. The last close of a deleted file blocks while the OS frees it, so that may
+ * be done asynchronously.
+ */
 function closeFile(descriptor: number, path: string): void {
   if (!isFreedAside(descriptor, path)) fs.closeSync(descriptor);
-  // An error could only tell of lost writes, to a file that is gone.
+  // An error could only report lost writes to a file that is already deleted.
   else fs.close(descriptor, () => {});
 }
 
@@ -53,7 +56,10 @@ function isFreedAside(descriptor: number, path: string): boolean {
   }
 }
 
-/** Keeps a large file from being freed by its removal; null for anything else, or what cannot be opened. */
+/**
+ * Opens a large file so that unlinking it does not free it yet. Returns null for other paths or if
+ * opening fails.
+ */
 function holdIfLarge(path: string): number | null {
   try {
     const stats = fs.lstatSync(path, { throwIfNoEntry: false });
@@ -192,7 +198,10 @@ const openFlags = { read: "r", write: "r+", create: "wx+" } as const;
 export class NodeFileSystem implements FileSystem {
   readonly #isSynced: boolean;
 
-  /** @param options.isSynced - false: no file is ever synced, and nothing survives a power cut. */
+  /**
+   * @param options.isSynced - if false, files are never synced and nothing survives a power
+   *   failure.
+   */
   constructor({ isSynced = true }: { isSynced?: boolean } = {}) {
     this.#isSynced = isSynced;
   }
@@ -230,8 +239,8 @@ export class NodeFileSystem implements FileSystem {
   }
 
   makeDirectory(path: string): void {
-    // Level by level: mkdirSync's own recursion never returns where the system answers that a
-    // directory cannot be made in one that is there, as below /proc.
+    // Create one level at a time. Recursive mkdirSync never returns if the OS reports that a
+    // directory cannot be created in an existing parent, as under /proc.
     const missing: string[] = [];
     for (let level = path; this.status(level) === null; level = dirname(level)) missing.push(level);
     try {

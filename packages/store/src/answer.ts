@@ -1,44 +1,44 @@
-/**
- * What the store hands back: an answer to one request, and the outcome of one log entry.
- */
+/** Result types of the store: the response to a request and the outcome of a log entry. */
 
 import type { RequestError, raftpb } from "@kvorum/proto";
 import type { KeyspaceOutcome } from "./keyspace-v2/keyspace-request.ts";
 
 /**
- * The answer to one request.
+ * The response to one request.
  *
- * `body` is the encoded response message without its header field (field 1); the server puts its
- * own header in front. Immutable, and kept by whoever needs it.
+ * `body` is the encoded response message without its header (field 1), which the server prepends.
+ * The response is immutable and may be retained.
  */
 export interface Answer {
-  /** header.revision; 0 where the header carries none. */
+  /** header.revision, or 0 if the header has none. */
   readonly revision: number;
   readonly body: Uint8Array;
 }
 
-/** What applying one log entry did. */
+/** The result of applying one log entry. */
 export interface ApplyOutcome {
-  /** Which request the entry carries (RequestField, AuthField); 0 where it was not read. */
+  /** The entry's request type (RequestField, AuthField), or 0 if it was not parsed. */
   readonly requestField: number;
   /** Id that a local caller may wait for; 0n for an empty entry. For a ConfChange, its id. */
   readonly requestId: bigint;
   /** Null for replays, empty entries, conf changes and failures. */
   readonly answer: Answer | null;
-  /** The request failed; nothing changed, except for NoSpace with `raiseNoSpace` set. */
+  /**
+   * Set if the request failed. The state is unchanged, except for NoSpace with `raiseNoSpace` set.
+   */
   readonly error: RequestError | null;
   /**
-   * For entries of type ConfChange: the change to hand to raft. A refused change (then `error` is
-   * set) comes with node id 0, so that raft opens its gate again without changing anything.
+   * For ConfChange entries, the change to pass to raft. A rejected change (`error` is set) has node
+   * id 0, so that raft accepts conf changes again without changing the configuration.
    */
   readonly confChange: raftpb.ConfChange | null;
   /** The write went over the quota: the member must propose the NOSPACE alarm for itself. */
   readonly raiseNoSpace: boolean;
-  /** For a compaction, also one that came too late or too early: what was asked for. */
+  /** The requested compaction, even if its revision is already compacted or in the future. */
   readonly compaction: CompactionRequested | null;
-  /** What a request of the v2 API did; null for all others. */
+  /** The result of a v2 API request; null for other requests. */
   readonly keyspace: KeyspaceOutcome;
-  /** Why the entry was left out although it is committed: no member writes such a one. */
+  /** The reason a committed entry was skipped. No member writes such entries. */
   readonly fault: string | null;
   /** The entry was skipped as already contained in the backend (index <= consistent index). */
   readonly isReplay: boolean;
@@ -46,6 +46,6 @@ export interface ApplyOutcome {
 
 export interface CompactionRequested {
   readonly revision: number;
-  /** The caller wants its answer only after the background deletion is committed. */
+  /** Whether to respond only after the background deletion is committed. */
   readonly isPhysical: boolean;
 }

@@ -1,17 +1,20 @@
 /**
- * The door to the ordered transactional storage under the store. `storage` implements it on LMDB
- * and in memory; tests of this package use a tiny one of their own.
+ * Interface to the ordered, transactional storage beneath the store. `storage` implements it on
+ * LMDB and in memory; this package's tests use a minimal implementation.
  *
- * One batch is open at any time. Everything put, deleted or marked goes into it, is seen by reads
- * at once, and becomes one transaction with `commit`. The write-ahead log, not this, makes a write
- * durable: after a crash the entries behind the stored marker are applied again, so a batch must
- * never be split between an entry's changes and its marker.
+ * Exactly one batch is open at a time. Puts, deletes and markers go into it, are immediately
+ * visible to reads, and become one transaction on `commit`. Durability comes from the write-ahead
+ * log, not the backend: after a crash, the entries after the stored marker are reapplied. An
+ * entry's changes and its marker must therefore be in the same batch.
  *
- * docs/spec/disk-format.md 6. Revision records have their own two calls,
- * which spare the hot path the 17-byte key.
+ * docs/spec/disk-format.md 6. Revision records have two dedicated methods, which avoid building the
+ * 17-byte key on the hot path.
  */
 
-/** The buckets of etcd's schema, and `kvorum` for what only we keep (left out of Hash, exports). */
+/**
+ * The buckets of etcd's schema, plus `kvorum` for Kvorum-only data (excluded from Hash and
+ * exports).
+ */
 export type BucketName =
   | "key"
   | "meta"
@@ -25,24 +28,31 @@ export type BucketName =
   | "authRoles"
   | "kvorum";
 
-/** Which entry the state in the batch belongs to. */
+/** Identifies the last log entry reflected in the batch. */
 export interface AppliedMarker {
   readonly index: number;
   readonly term: number;
-  /** The JSON of meta/confState, or null where it did not change. */
+  /** The JSON of meta/confState, or null if it is unchanged. */
   readonly confState: Uint8Array | null;
 }
 
 export interface Backend {
-  /** Sees the open batch. The view is valid until the next call on the backend. */
+  /**
+   * Reads a key, including changes in the open batch. The view is valid until the next backend
+   * call.
+   */
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined;
-  /** Into the open batch. The backend may keep both arrays; nobody writes them again. */
+  /**
+   * Writes to the open batch. The backend may retain both arrays, so they must not be modified
+   * afterwards.
+   */
   put(bucket: BucketName, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: BucketName, key: Uint8Array): void;
   /**
-   * Visits `start <= key < end` in ascending byte order, to the last key of the bucket where `end`
-   * is null, until `visit` returns false. Views are valid during the visit, in which the backend
-   * must not be called. May flush the open batch first, so never inside the apply of one entry.
+   * Visits `start <= key < end` in ascending byte order until `visit` returns false. A null `end`
+   * means the end of the bucket. Views are valid only during `visit`, which must not call the
+   * backend. May flush the open batch first, so it must not be called while an entry is being
+   * applied.
    */
   scan(
     bucket: BucketName,
@@ -51,24 +61,26 @@ export interface Backend {
   ): void;
 
   /**
-   * The record of bucket `key` at revision (main, sub), put or tombstone; undefined where there is
-   * none. Same as `get` with the 17- or 18-byte key; same validity of the view.
+   * Returns the put or tombstone record at revision (main, sub) in bucket `key`, or undefined.
+   * Equivalent to `get` with the 17- or 18-byte key, with the same view lifetime.
    */
   getRevision(main: number, sub: number): Uint8Array | undefined;
-  /** Same as `put` into bucket `key`; a tombstone's key ends in `t`. May keep `value`. */
+  /** Equivalent to `put` into bucket `key`. A tombstone's key ends in `t`. May retain `value`. */
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
 
-  /** Written into the same transaction as everything put so far: meta consistent_index and term. */
+  /**
+   * Writes consistent_index and term to bucket `meta`, in the same transaction as all earlier puts.
+   */
   setApplied(marker: AppliedMarker): void;
-  /** Ends the batch. */
+  /** Commits the open batch. */
   commit(): void;
   /**
-   * Between the two calls an entry is applied in steps: the batch does not end, and is lost where
-   * the backend closes.
+   * Blocks commits until `releaseCommits`, while an entry is applied incrementally. If the backend
+   * closes in between, the open batch is discarded.
    */
   holdCommits(): void;
   releaseCommits(): void;
-  /** Changes in the open batch. */
+  /** Number of changes in the open batch. */
   readonly pendingOperations: number;
   /** Bytes allocated as of the last commit. Must be cheap: the quota reads it for every write. */
   readonly sizeBytes: number;

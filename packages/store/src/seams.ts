@@ -1,81 +1,100 @@
 /**
- * The small ports between the folders of this package. `mvcc` and `apply` see leases, alarms,
- * members and the watch hub only through these; those folders see `mvcc` only through
+ * Interfaces between the directories of this package. `mvcc` and `apply` access leases, alarms,
+ * members and the watch hub only through them. Those directories access `mvcc` only through
  * HistoryReader and RevisionEvents. `store.ts` wires the classes together:
  *
  *   new Alarms({ backend }), new Members({ backend, maxLearners }),
  *   new Lessor({ backend, minTtlSeconds }), new WatchHub({ history })
  *
- * Each constructor restores its part from the backend. Whoever owns a bucket writes it, directly
- * into the backend's open batch; `apply` puts the marker of the entry into the same batch.
- * Requests that fail throw RequestError before anything has changed.
+ * Each constructor restores its state from the backend. A bucket's owner writes directly to the
+ * backend's open batch, and `apply` adds the entry's marker to the same batch. A failing request
+ * throws RequestError before making any change.
  *
- * Keys are latin1 strings, one char a byte: their order is byte order.
+ * Keys are latin1 strings (one character per byte), so they sort in byte order.
  */
 
 import type { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 
 // mvcc -> lease ------------------------------------------------------------------------------
 
-/** What writing keys needs of leases. */
+/** The lease operations needed to write keys. */
 export interface LeaseAttachments {
   exists(id: bigint): boolean;
-  /** The key now belongs to the lease. mvcc has checked `exists` and detached the key before. */
+  /** Attaches the key to the lease. mvcc has already checked `exists` and detached the key. */
   attach(id: bigint, key: string): void;
-  /** The key no longer belongs to the lease. A lease or key that is not there is ignored. */
+  /** Detaches the key from the lease. A missing lease or key is ignored. */
   detach(id: bigint, key: string): void;
 }
 
 // apply -> lease, alarm, membership ----------------------------------------------------------
 
-/** What the log does to leases. */
+/** Lease operations performed by log entries. */
 export interface LeaseCommands extends LeaseAttachments {
   /**
    * Creates the lease and its record. Returns the granted seconds (raised to the minimum).
    * @throws RequestError LeaseNotFound (id 0), LeaseTTLTooLarge, LeaseExist.
    */
   grant(request: { id: bigint; ttlSeconds: number; nowMs: number }): number;
-  /** Attached keys, ascending. @throws RequestError LeaseNotFound. */
+  /**
+   * Returns the attached keys in ascending order.
+   * @throws RequestError LeaseNotFound.
+   */
   keysOf(id: bigint): readonly string[];
-  /** How many they are; 0 for a lease that is not there. */
+  /** Returns the number of attached keys, or 0 if the lease does not exist. */
   keysCount(id: bigint): number;
-  /** The attached keys in any order, in steps of `stepKeys`; nothing may attach one meanwhile. */
+  /**
+   * Lists the attached keys in unspecified order, yielding after every `stepKeys` keys. No key may
+   * be attached until it finishes.
+   */
   keysInSteps(id: bigint, stepKeys: number): Generator<void, readonly string[]>;
-  /** Forgets the lease and deletes its record, after `apply` has deleted its keys. */
+  /** Removes the lease and its record, after `apply` has deleted its keys. */
   remove(id: bigint): void;
-  /** Sets remaining times; unknown ids are ignored; `isPersistent`: also in the records. */
+  /**
+   * Sets remaining TTLs, and also stores them if `isPersistent` is set. Unknown ids are ignored.
+   */
   checkpoint(
     checkpoints: readonly etcdserverpb.LeaseCheckpoint[],
     options: { isPersistent: boolean; nowMs: number },
   ): void;
 }
 
-/** What the log does to alarms. */
+/** Alarm operations performed by log entries. */
 export interface AlarmCommands {
-  /** Any member has NOSPACE. */
+  /** Whether any member has a NOSPACE alarm. */
   readonly hasNoSpace: boolean;
-  /** Any member has CORRUPT. */
+  /** Whether any member has a CORRUPT alarm. */
   readonly hasCorrupt: boolean;
-  /** Idempotent; NONE changes nothing. Returns what the answer lists. */
+  /**
+   * Activates an alarm. Idempotent, and a no-op for NONE. Returns the alarms to list in the
+   * response.
+   */
   activate(alarm: etcdserverpb.AlarmMember): readonly etcdserverpb.AlarmMember[];
-  /** Exactly this one. Returns what the answer lists: empty where it was not set. */
+  /**
+   * Deactivates exactly this alarm. Returns the alarms to list in the response: none if it was not
+   * active.
+   */
   deactivate(alarm: etcdserverpb.AlarmMember): readonly etcdserverpb.AlarmMember[];
-  /** All of one type; of every type for NONE (0). */
+  /** Lists the alarms of one type, or of all types for NONE (0). */
   list(alarm: number): readonly etcdserverpb.AlarmMember[];
 }
 
-/** What the log does to the membership, in memory and in the records. */
+/**
+ * Membership operations performed by log entries. They update both memory and the stored records.
+ */
 export interface MembershipCommands {
-  /** The rules of docs/spec/apply.md 4.1, as of now; null where the change is fine. */
+  /**
+   * Validates a change against the current state (docs/spec/apply.md 4.1). Returns null if it is
+   * valid.
+   */
   checkConfChange(change: raftpb.ConfChange): RequestError | null;
-  /** Carries out a change that `checkConfChange` accepted. */
+  /** Applies a change that `checkConfChange` accepted. */
   applyConfChange(change: raftpb.ConfChange): void;
-  /** Undefined for an id that is no member's now. */
+  /** Returns undefined if `id` is not a current member. */
   get(id: bigint): unknown;
   isRemoved(id: bigint): boolean;
-  /** A removed id is ignored; one never seen is a broken invariant. */
+  /** Sets a member's attributes. A removed id is ignored; an unknown id violates an invariant. */
   setAttributes(member: { id: bigint; name: string; clientUrls: readonly string[] }): void;
-  /** Full semver text such as `3.7.0`. */
+  /** `version` is a full semver string such as `3.7.0`. */
   setClusterVersion(version: string): void;
   setDowngrade(downgrade: { isEnabled: boolean; targetVersion: string }): void;
   /** Null while undecided. */
@@ -85,40 +104,45 @@ export interface MembershipCommands {
 // mvcc -> watch ------------------------------------------------------------------------------
 
 /**
- * The changes of one applied revision, in order of sub revision. The object is valid only during
- * `publish` (it is reused); the byte arrays it hands out are immutable and may be kept for a
- * while (a record may be a view of a 256 KiB slab). Everything is lazy: with no watcher, a put
- * pays nothing for this.
+ * The changes of one applied revision, in sub revision order. The object is reused, so it is valid
+ * only during `publish`. The byte arrays it returns are immutable and may be retained temporarily
+ * (a record may be a view into a 256 KiB slab). Everything is computed lazily, so a put pays
+ * nothing if there are no watchers.
  */
 export interface RevisionEvents {
   /** The main revision; mod_revision of every event in it. */
   readonly revision: number;
   readonly eventsCount: number;
-  /** Event `i` counts from 0, as its sub revision. */
+  /** Returns the key of event `i`. Events are numbered from 0, like sub revisions. */
   key(i: number): string;
   isTombstone(i: number): boolean;
-  /** The stored mvccpb.KeyValue; of a tombstone it holds the key alone. */
+  /** The stored mvccpb.KeyValue. A tombstone's record holds only the key. */
   record(i: number): Uint8Array;
   /** 0 for a tombstone; equals `revision` for a creation. */
   createRevision(i: number): number;
   /**
-   * prev_kv: the record that the key had at `revision - 1`; null for creations, where it did not
-   * exist then, or is compacted. Read on demand.
+   * prev_kv: the key's record at `revision - 1`, read on demand. Null for a creation, if the key
+   * did not exist then, or if that revision is compacted.
    */
   previousRecord(i: number): Uint8Array | null;
 }
 
-/** What the watch hub offers to mvcc. */
+/** The watch hub's interface for mvcc. */
 export interface RevisionSink {
   /** Called once for each applied revision that changed keys, ascending, after all its changes. */
   publish(events: RevisionEvents): void;
-  /** Some changes of a revision that takes long and does not exist yet. */
+  /** Receives some changes of a long-running revision that is not visible yet. */
   gather(events: RevisionEvents): void;
-  /** In place of `publish`: its last changes, after which it exists. */
+  /**
+   * Replaces `publish` after `gather`. Receives the last changes, after which the revision is
+   * visible.
+   */
   publishGathered(events: RevisionEvents): void;
 }
 
-/** One change read back from the backend. Valid during the visit, `record` included: copy it. */
+/**
+ * A change read from the backend. It is valid only during the visit, so copy `record` to retain it.
+ */
 export interface HistoryEvent {
   readonly revision: number;
   readonly sub: number;
@@ -128,24 +152,26 @@ export interface HistoryEvent {
   readonly createRevision: number;
 }
 
-/** What mvcc offers to the watch hub for catching up. */
+/** mvcc's interface for the watch hub, used to catch up watchers. */
 export interface HistoryReader {
   /** Current revision of the store. */
   readonly revision: number;
   /** Last compaction, -1 if never. Revisions below it can no longer be watched. */
   readonly compactRevision: number;
   /**
-   * Visits the changes with `fromRevision <= revision < beforeRevision`, ascending, until `visit`
-   * returns false; of `fromRevision` those from `fromSub` on. `fromRevision` must be at least `compactRevision`. Never call it inside
-   * `publish`, nor the store inside `visit`.
+   * Visits the changes with `fromRevision <= revision < beforeRevision` in ascending order until
+   * `visit` returns false. Within `fromRevision`, starts at `fromSub`. `fromRevision` must be at
+   * least `compactRevision`. Must not be called from `publish`, and `visit` must not call the
+   * store.
    */
   scanEvents(
     range: { fromRevision: number; fromSub?: number; beforeRevision: number },
     visit: (event: HistoryEvent) => boolean,
   ): void;
   /**
-   * prev_kv of a change of `key` at `revision`: the record at `revision - 1`, as a fresh copy;
-   * null where the key did not exist then or that revision is compacted. Not inside `visit`.
+   * Returns the prev_kv of a change to `key` at `revision`: a copy of the record at `revision - 1`.
+   * Returns null if the key did not exist then or that revision is compacted. Must not be called
+   * from `visit`.
    */
   recordBefore(key: string, revision: number): Uint8Array | null;
 }

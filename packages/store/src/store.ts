@@ -1,10 +1,10 @@
 /**
- * The store of one member: everything that replicas must agree on, in one object that the server
- * drives. It wires the folders of this package together and is their only way out.
+ * A member's store: all the state that replicas must agree on, in one object driven by the server.
+ * It wires this package's directories together and is their only entry point.
  *
- * `apply` changes it, one committed entry at a time; everything else reads. Nothing here sees a
- * clock, a timer or a file: time comes with calls, bytes go to the backend. Calls must not nest:
- * never call the store from a sink of the watch hub.
+ * Only `apply` changes it, one committed entry at a time; everything else reads. It uses no clocks,
+ * timers or files: callers pass in the time, and data goes to the backend. It is not reentrant, so
+ * a watch hub sink must never call the store.
  */
 
 import { assert, bytesToUtf8, type Crc32c, utf8ToBytes } from "@kvorum/base";
@@ -48,34 +48,36 @@ export interface StoreOptions {
   readonly crc32c: Crc32c;
   /** Lowest lease TTL in seconds; shorter ones are raised to it. */
   readonly minLeaseTtlSeconds: number;
-  /** Bytes; 0: etcd's default of 2 GiB, negative: no quota. */
+  /** The quota in bytes. 0 selects etcd's default of 2 GiB; a negative value disables the quota. */
   readonly quotaBackendBytes: number;
-  /** Learners allowed at once; 1 by default. */
+  /** Maximum number of learners. Defaults to 1. */
   readonly maxLearners?: number;
-  /** Plan checkpoints of long leases. Off by default. */
+  /** Whether to schedule checkpoints for long leases. Off by default. */
   readonly hasLeaseCheckpoints?: boolean;
-  /** Write checkpoints of leases to disk below cluster version 3.6 too. Off by default. */
+  /** Whether to persist lease checkpoints even below cluster version 3.6. Off by default. */
   readonly persistsLeaseCheckpoints?: boolean;
-  /** Needed where members of etcd 3.4 may have put passwords into the log in clear text. */
+  /** Required if etcd 3.4 members may have written plaintext passwords to the log. */
   readonly passwordHasher?: PasswordHasher;
-  /** Milliseconds that a simple token lives without use; 300,000 by default. */
+  /** Idle TTL of a simple token, in milliseconds. Defaults to 300,000. */
   readonly tokenTtlMs?: number;
-  /** Any 32-bit number, different for each start: keeps chosen keys from colliding. */
+  /** A 32-bit number that differs on each startup, so that clients cannot choose colliding keys. */
   readonly hashSeed?: number;
-  /** What makes a read large, and its portions; by default as large as the event loop allows. */
+  /**
+   * Thresholds and slice sizes for large reads. The defaults are as large as the event loop allows.
+   */
   readonly readSizes?: Partial<ReadSizes>;
   /** Called repeatedly while the v2 store is loaded into memory, with its size so far. */
   readonly onV2Loading?: ((sizeBytes: number) => void) | undefined;
 }
 
-/** What a snapshot's record says of the database that came with it. */
+/** Metadata from a snapshot's record, describing the database that came with it. */
 export interface InstalledSnapshot {
   readonly index: number;
   readonly term: number;
   readonly confState: StoredConfState;
-  /** Null: as the database has it. */
+  /** If null, the database's membership is used. */
   readonly membership: MembershipState | null;
-  /** The v2 API's data; null: as the database has it. */
+  /** The v2 API data. If null, the database's is used. */
   readonly keyspace: KeyspaceImage | null;
 }
 
@@ -101,10 +103,13 @@ export class Store {
   #confState: StoredConfState | null = null;
   #checkpointRevision = 0;
   #checkpointError: Error | null = null;
-  /** Number of the last checkpoint begun. */
+  /** Sequence number of the most recently started index checkpoint. */
   #checkpointsBegun = 0;
 
-  /** Restores everything from the backend. @throws CorruptionError on damage. */
+  /**
+   * Restores the store from the backend.
+   * @throws CorruptionError if the stored data is corrupt.
+   */
   static open(options: StoreOptions): Store {
     return new Store(options);
   }
@@ -144,11 +149,12 @@ export class Store {
   }
 
   /**
-   * Starts over on another backend, as after a snapshot of the leader was installed. Watchers stay
-   * and catch up from where they are; leases are not primary afterwards.
+   * Reloads the store from another backend, for example after a snapshot from the leader is
+   * installed. Watchers are kept and catch up from their current revision. The lessor is no longer
+   * primary afterwards.
    *
-   * `at` is what the snapshot's own record says, and counts where it says more than the database:
-   * releases before 3.5 keep neither term nor configuration in theirs.
+   * `at` is the snapshot's own metadata and takes precedence over the database, because releases
+   * before 3.5 store neither the term nor the configuration there.
    */
   reload(backend: Backend, at?: InstalledSnapshot): void {
     this.#mvcc.sink = null;
@@ -189,22 +195,22 @@ export class Store {
     return this.#mvcc.compactRevision;
   }
 
-  /** Index of the last entry that the state holds; 0 for a new store. */
+  /** Index of the last entry reflected in the state, or 0 for a new store. */
   get appliedIndex(): number {
     return this.#applier.consistentIndex;
   }
 
-  /** Its term. */
+  /** Term of the entry at `appliedIndex`. */
   get appliedTerm(): number {
     return this.#applier.consistentTerm;
   }
 
-  /** Raft's configuration as of `appliedIndex`; null where the backend holds none. */
+  /** Raft's configuration as of `appliedIndex`, or null if the backend has none. */
   get confState(): StoredConfState | null {
     return this.#confState;
   }
 
-  /** The changes of the past, for whoever catches up. */
+  /** Past changes, for readers that need to catch up. */
   get history(): HistoryReader {
     return this.#mvcc;
   }
@@ -214,12 +220,12 @@ export class Store {
     return new KeyBrowser(this.#mvcc);
   }
 
-  /** Keys that exist now. */
+  /** Number of keys that currently exist. */
   get keysCount(): number {
     return this.#mvcc.index.liveCount;
   }
 
-  /** Bytes; Infinity where there is no quota. */
+  /** The quota in bytes, or Infinity if it is disabled. */
   get quotaBytes(): number {
     return this.#quota.limitBytes;
   }
@@ -227,18 +233,19 @@ export class Store {
   // Log --------------------------------------------------------------------------------------
 
   /**
-   * Applies one committed entry. Entries come in index order; those at or below `appliedIndex` are
-   * replays without effect. Whatever is thrown stops the member: the state may be half changed.
+   * Applies one committed entry. Entries must arrive in index order. Entries at or below
+   * `appliedIndex` are replays and have no effect. If this throws, the member must stop because the
+   * state may be partially updated.
    */
   apply(entry: CommittedEntry, context: ApplyContext): ApplyOutcome {
     return this.#applier.apply(entry, context, null)!;
   }
 
   /**
-   * The same, but returns null where the entry takes long and `isOver` has become true: it then goes
-   * on with `goOnApplying`, and no other entry is applied before it is done. Reads meanwhile see the
-   * state before the entry; nothing of it reaches the disk, and a store that is closed or opened
-   * anew knows nothing of it.
+   * Like `apply`, but returns null if a long-running entry yields because `isOver` returned true.
+   * Resume it with `goOnApplying`; no other entry may be applied until it completes. Until then,
+   * reads see the state before the entry and none of its changes reach the disk, so closing or
+   * reopening the store discards them.
    */
   beginApplying(
     entry: CommittedEntry,
@@ -322,8 +329,9 @@ export class Store {
   }
 
   /**
-   * HashKV at a revision, 0 for the current one, in slices: run the generator to its end, doing
-   * other work at each yield. @throws RequestError Compacted, FutureRev, while it runs.
+   * Computes HashKV at `revision` (0 for the current one) incrementally. Run the generator to
+   * completion, doing other work at each yield.
+   * @throws RequestError Compacted, FutureRev, while it runs.
    */
   hashKv(revision: number): Generator<void, StoredHash> {
     const parts = { mvcc: this.#mvcc, compactor: this.#compactor, crc32c: this.#options.crc32c };
@@ -335,14 +343,14 @@ export class Store {
     return hashDatabase(this.#backend, this.#options.crc32c);
   }
 
-  /** Hashes left by the last compactions, newest first. */
+  /** Hashes stored by the most recent compactions, newest first. */
   get compactionHashes(): readonly StoredHash[] {
     return this.#compactor.storedHashes;
   }
 
   // Background -------------------------------------------------------------------------------
 
-  /** A compaction still has revisions to delete. */
+  /** Whether a compaction still has revisions to delete. */
   get isCompactionDue(): boolean {
     return this.#compactor.isDue;
   }
@@ -353,9 +361,9 @@ export class Store {
   }
 
   /**
-   * Visits at most `maxRevisions` for the compaction that is due and deletes what does not
-   * survive. The server runs it between other work, pausing and committing as it sees fit.
-   * Returns whether more is due. Never inside apply.
+   * Visits at most `maxRevisions` revisions for the pending compaction and deletes those that do
+   * not survive. The server runs it between other work and decides when to wait and commit. Returns
+   * whether more work remains. Must not be called during apply.
    */
   runCompactionSlice(maxRevisions: number = COMPACTION_SLICE_REVISIONS): boolean {
     return this.#compactor.runSlice(maxRevisions);
@@ -372,10 +380,10 @@ export class Store {
   }
 
   /**
-   * Writes the key index into the backend, in slices of a page, so that the next open need not
-   * read every record: worth its cost before a close, and when many revisions have come since
-   * `checkpointRevision`. Never inside apply. Abandoning it half-way does no harm; a later call
-   * ends an earlier one at its next step, and so does `reload`.
+   * Writes the key index to the backend, one page per step, so that the next open need not read
+   * every record. Worthwhile before closing, and when many revisions have been written since
+   * `checkpointRevision`. Must not be called during apply. It is safe to abandon midway. A later
+   * call or `reload` cancels an earlier call at its next step.
    */
   *writeIndexCheckpoint(): Generator<void, void> {
     const number = ++this.#checkpointsBegun;
@@ -390,7 +398,7 @@ export class Store {
     }
   }
 
-  /** Does a write of this cost (`putCost`, `txnCost`) fit into the quota now? */
+  /** Whether a write of this cost (`putCost`, `txnCost`) currently fits within the quota. */
   fitsQuota(costBytes: number): boolean {
     return this.#quota.allows(costBytes);
   }

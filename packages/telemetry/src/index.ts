@@ -1,4 +1,4 @@
-/** Logs, metrics and words to service managers, for every package that has something to say. */
+/** Logging, metrics and service manager notifications, for use by all packages. */
 
 export { type Koffi, loadKoffi } from "./koffi.ts";
 export type { LogFields, LogFormat } from "./logging/fields.ts";

@@ -1,13 +1,13 @@
 /**
- * Datagrams to Unix sockets, which Node itself cannot send: service managers and the journal listen
- * to nothing else, and believe only what comes from the member's own process. So the C library is
- * called, through a package that is loaded when the first datagram goes out.
+ * Sends datagrams to Unix sockets, which Node does not support. Service managers and the journal
+ * accept only datagrams, and trust only those sent by the member's own process. This module
+ * therefore calls the C library through an FFI package, which is loaded on first use.
  */
 
 import { getSystemErrorMap } from "node:util";
 import { loadKoffi } from "./koffi.ts";
 
-/** The C library's functions, and the error that the last one left. */
+/** C library functions, and the errno of the last call. */
 interface SocketCalls {
   socket(domain: number, type: number, protocol: number): number;
   sendto(
@@ -22,18 +22,19 @@ interface SocketCalls {
   errno(): number;
 }
 
-// Linux's numbers, the same on all machines that etcd supports.
+// Linux constants, identical on all architectures that etcd supports.
 const AF_UNIX = 1;
 const SOCK_DGRAM_CLOEXEC = 0o2000002;
 const MSG_DONTWAIT_NOSIGNAL = 0x4040;
-/** Bytes of a path in an address. */
+/** Maximum length of a socket path, in bytes. */
 const MAX_PATH_BYTES = 107;
 
 let calls: SocketCalls | null = null;
 
 /**
- * Sends one datagram to the socket at `path`, where `@` begins an abstract name. Never waits.
- * @returns null, or why it did not go out, in Go's words
+ * Sends one datagram to the socket at `path`. A leading `@` denotes an abstract socket name. Never
+ * blocks.
+ * @returns null on success, otherwise an error message in Go's format
  */
 export function sendDatagram(path: string, text: string): string | null {
   const failure = (reason: string): string => `dial unixgram ${path}: connect: ${reason}`;

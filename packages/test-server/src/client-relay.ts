@@ -1,6 +1,6 @@
 /**
- * The address at which clients find a member, whatever happens to it: connections are passed on while
- * it runs, wait while it is paused, and are refused while it is stopped.
+ * A TCP relay that gives a member a stable client address. Connections are forwarded while the
+ * member runs, stall while it is paused, and are rejected while it is stopped.
  */
 
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -28,7 +28,7 @@ export class ClientRelay {
     });
   }
 
-  /** Null: nobody is there, and open connections are cut. */
+  /** The member's port. Null means that the member is stopped, and closes all open connections. */
   set target(port: number | null) {
     this.#targetPort = port;
     if (port === null) this.#cut();

@@ -1,4 +1,4 @@
-/** The test server as a command: its arguments, and what it prints. */
+/** The command-line interface of the test server. */
 
 import { parseArgs } from "node:util";
 import { startEtcd } from "./test-etcd.ts";
@@ -16,7 +16,7 @@ Runs members that keep everything in memory, until SIGINT or SIGTERM.
 export interface TestServerSurroundings {
   write(text: string): void;
   writeError(text: string): void;
-  /** Somebody asked for the end. */
+  /** Resolves when shutdown is requested. */
   readonly ended: Promise<void>;
   stdinClosed(): Promise<void>;
 }

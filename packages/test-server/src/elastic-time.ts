@@ -1,6 +1,6 @@
 /**
- * The machine's time, which can be pushed forward. What is due then goes off in order, as if that time
- * had passed.
+ * A system clock that can be advanced. Timers that become due fire in order, as if the time had
+ * passed.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -41,8 +41,8 @@ export class ElasticTime implements Clock, Timers {
   }
 
   /**
-   * Lets time pass, a step at a time, so that members keep their heartbeats; between two steps the
-   * process handles what came in.
+   * Advances the clock in steps of `stepMs`, so that members keep sending heartbeats. Yields to the
+   * event loop between steps.
    */
   async push(durationMs: number, stepMs: number): Promise<void> {
     for (let left = durationMs; left > 0; left -= stepMs) {
@@ -63,7 +63,7 @@ export class ElasticTime implements Clock, Timers {
   }
 
   #run(waiting: Waiting): void {
-    // One that went off earlier may have canceled it.
+    // An earlier timer's callback may have canceled this one.
     if (!this.#waiting.delete(waiting)) return;
     waiting.timer.cancel();
     waiting.callback();
@@ -72,7 +72,7 @@ export class ElasticTime implements Clock, Timers {
 
 const idle: TimerHandle = { cancel: () => {} };
 
-/** The time of one member, which stands still while the member is paused. */
+/** One member's clock and timers. Timers do not fire while the member is paused. */
 export class PausableTime implements Clock, Timers {
   readonly #time: ElasticTime;
   #held: (() => void)[] | null = null;
@@ -101,7 +101,9 @@ export class PausableTime implements Clock, Timers {
     this.#held ??= [];
   }
 
-  /** What was due meanwhile goes off now, as it does in a process that was stopped. */
+  /**
+   * Fires the timers that became due during the pause, as happens when a stopped process resumes.
+   */
   resume(): void {
     const held = this.#held ?? [];
     this.#held = null;

@@ -1,9 +1,12 @@
-/** Bounds of the test server. */
+/** Limits of the test server. */
 
-/** Milliseconds that time is pushed at once: a lone member needs nobody's heartbeats. */
+/**
+ * Step size for advancing a single member's clock, in milliseconds. It does not depend on
+ * heartbeats.
+ */
 export const LONE_STEP_MS = 500;
-/** In a cluster: one heartbeat. */
+/** Step size for advancing a cluster's clock, in milliseconds: one heartbeat interval. */
 export const CLUSTER_STEP_MS = 100;
 
-/** Members of one test cluster. */
+/** Maximum number of members in a test cluster. */
 export const MAX_MEMBERS = 7;

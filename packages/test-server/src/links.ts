@@ -1,14 +1,14 @@
-/** Which members can talk to each other. What is cut off is lost, as on a network. */
+/** Simulates network partitions between members. Messages across a partition are dropped. */
 
 import { PeerRequestError, type PeerRequests, type PeerTransport } from "@kvorum/peer";
 
 export class Links {
-  /** The group of each member; members of different groups are cut off from each other. */
+  /** The partition group of each member. Members in different groups cannot communicate. */
   readonly #groups = new Map<string, number>();
   readonly #names = new Map<bigint, string>();
   readonly #urls = new Map<string, string>();
 
-  /** @param url - its peer URL. */
+  /** @param url - the member's peer URL. */
   know(name: string, url: string): void {
     this.#urls.set(url, name);
   }
@@ -20,7 +20,9 @@ export class Links {
     }
   }
 
-  /** In front of one member's transport and requests. */
+  /**
+   * Returns wrappers that apply the partitions to one member's peer transport and peer requests.
+   */
   of(name: string): {
     transport: (memberId: bigint, inner: PeerTransport) => PeerTransport;
     requests: (inner: PeerRequests) => PeerRequests;

@@ -1,6 +1,6 @@
 /**
- * A real etcd inside the test's process: `await using etcd = await startEtcd()`. Members are those of
- * production; they keep their data in memory and take free ports.
+ * Runs a real etcd in the test's process: `await using etcd = await startEtcd()`. Members run the
+ * production code, keep their data in memory and listen on free ports.
  */
 
 import { aliased, checkArgument, checkOptions, must, type Schema } from "@kvorum/base/options";
@@ -131,7 +131,10 @@ export class TestEtcd {
     await this.#time.push(durationMs, stepMs);
   }
 
-  /** Cuts members off from each other: `partition(["m1"], ["m2", "m3"])`. Clients reach all. */
+  /**
+   * Partitions the members from each other: `partition(["m1"], ["m2", "m3"])`. Clients can still
+   * reach all members.
+   */
   partition(...groups: readonly (readonly string[])[]): void {
     for (const group of groups) checkArgument("partition()", "each group", group, must.strings);
     for (const name of groups.flat()) {

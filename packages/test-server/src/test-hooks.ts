@@ -1,4 +1,4 @@
-/** One server for all tests of a file, empty at the beginning of each of them. */
+/** One server for all tests in a file, reset before each test. */
 
 import type { Etcd } from "@kvorum/library";
 import { startEtcd, type TestEtcd, type TestEtcdOptions } from "./test-etcd.ts";

@@ -1,4 +1,7 @@
-/** One member of a test's cluster: the production server on memory, behind an address that stays. */
+/**
+ * One member of a test cluster: the production server with in-memory storage and a stable client
+ * address.
+ */
 
 import { extensions } from "@kvorum/extensions";
 import {
@@ -23,7 +26,7 @@ export interface TestMemberOptions {
   readonly links: Links;
   /** Flags of `etcd` without their dashes. */
   readonly flags: Readonly<Record<string, string | number | boolean>>;
-  /** Gets each line of the log; null: nobody reads it. */
+  /** Receives each log line; null to discard the log. */
   readonly log: ((line: string) => void) | null;
 }
 

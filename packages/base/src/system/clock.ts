@@ -1,6 +1,7 @@
 /**
- * The real clock and timers, for owners that bring none. They are taken when the program begins: test runners
- * put others in the place of the global ones, which stand still, but connections have to go on.
+ * The system clock and timers, used if the caller injects none. The functions are captured at load
+ * time, because test runners replace the globals with fake timers and connections must keep
+ * running.
  */
 
 import * as timers from "node:timers";
@@ -11,16 +12,17 @@ const { clearImmediate, clearTimeout, setImmediate, setTimeout } = timers;
 const { hrtime } = process;
 
 export const systemClock: Clock = {
-  // As precise as `performance.now`, which costs a short command several milliseconds to load.
+  // As precise as `performance.now`, which takes several milliseconds to load and would slow down
+  // short commands.
   monotonicMs() {
-    // By index: code that is not optimised yet would take the pair apart with an iterator.
+    // Index instead of destructuring, which uses an iterator in unoptimised code.
     const time = hrtime();
     return time[0] * 1000 + time[1] / 1e6;
   },
   wallMs: () => Date.now(),
 };
 
-/** Timers that keep the process alive while they wait, for any delay. */
+/** Timers that keep the process alive while pending. They support any delay. */
 export const wakefulTimers: Timers = unboundedTimers({
   after(delayMs, callback) {
     const timer = setTimeout(callback, delayMs);
@@ -32,7 +34,10 @@ export const wakefulTimers: Timers = unboundedTimers({
   },
 });
 
-/** Timers that do not keep the process alive by themselves: open sockets do. For any delay. */
+/**
+ * Unreferenced timers, which do not keep the process alive (open sockets do). They support any
+ * delay.
+ */
 export const systemTimers: Timers = unboundedTimers({
   after(delayMs, callback) {
     const timer = setTimeout(callback, delayMs);

@@ -1,16 +1,16 @@
 /**
- * TCP ports for servers that must know theirs before they start. They lie below those that systems
- * give to outgoing connections, one of which could take a port before its server does.
+ * Finds free TCP ports for servers that must know their port before they start. The ports are below
+ * the ephemeral range, so that an outgoing connection cannot take one before the server binds it.
  */
 
 import { createServer, type Server } from "node:net";
 
 const FIRST_PORT = 10_240;
-/** Linux takes ports for connections from here on, other systems from higher ones. */
+/** Start of the ephemeral port range on Linux. Other systems start higher. */
 const END_PORT = 32_768;
 const MAX_ATTEMPTS = 100;
 
-/** `count` different ports of the loopback interface that nobody listens on. */
+/** Returns `count` distinct ports that are free on the loopback interface. */
 export async function freePorts(count: number): Promise<number[]> {
   const servers: Server[] = [];
   try {

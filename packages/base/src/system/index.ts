@@ -1,3 +1,3 @@
-/** The machine that owners bring to pure code, for those that have nothing else in mind. */
+/** Default system-backed implementations for callers to inject into pure code. */
 export { systemClock, systemTimers, wakefulTimers } from "./clock.ts";
 export { freePorts } from "./free-ports.ts";

@@ -1,5 +1,5 @@
 /**
- * The engine's own queueMicrotask(). Test runners put one in the place of the global that waits for the test,
- * as they do with timers, but connections and members have to go on.
+ * The native queueMicrotask(), captured at load time. Test runners replace the global with a fake,
+ * as they do with timers, but connections and members must keep running.
  */
 export const queueMicrotask: (callback: () => void) => void = globalThis.queueMicrotask;

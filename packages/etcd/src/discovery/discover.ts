@@ -1,4 +1,6 @@
-/** The members of a new cluster, from DNS or from a discovery service, as the settings say. */
+/**
+ * Discovers the initial members of a new cluster through DNS or a discovery service, as configured.
+ */
 
 import { type ResolveSrv, resolveSrv } from "@kvorum/client";
 import type { Discover } from "@kvorum/server";

@@ -1,7 +1,8 @@
 /**
- * Members from SRV records: `_etcd-server-ssl._tcp` of the domain, then `_etcd-server._tcp`, each
- * name with `-<suffix>` where there is one. A record says where a member is, not what it is called:
- * the one that is this member gets its name, the others get numbers until they tell.
+ * DNS discovery. Queries the domain's SRV records for `_etcd-server-ssl._tcp`, then
+ * `_etcd-server._tcp`, adding `-<suffix>` to the service name if one is configured. Records contain
+ * addresses but no member names, so the local member gets its configured name and the others are
+ * numbered until they publish theirs.
  */
 
 import type { ResolveSrv, SrvRecord } from "@kvorum/client";
@@ -17,7 +18,11 @@ const SERVICES = [
   ["etcd-server", "http"],
 ] as const;
 
-/** All peer URLs, for one who is no member. @throws Error where there is none. */
+/**
+ * Returns all peer URLs, for a caller that is not a member.
+ *
+ * @throws Error if there are none.
+ */
 export async function peerUrlsByDns(
   discovery: Pick<Config["discovery"], "srvDomain" | "srvName">,
   resolveSrv: ResolveSrv,
@@ -37,7 +42,7 @@ export async function peerUrlsByDns(
   throw new Error(`discovery: ${discovery.srvDomain} announces no members${reason}`);
 }
 
-/** Null: refused, and the reason has been logged as etcd does. */
+/** Returns null if discovery fails, after logging the reason as etcd does. */
 export async function membersByDns(
   config: Config,
   ports: DiscoveryPorts & { readonly resolveSrv: ResolveSrv },
@@ -80,8 +85,8 @@ export async function membersByDns(
 }
 
 /**
- * The record that is this member: one of its peer URLs as text, or else one that leads to the same
- * address. Only the second way needs names to be known yet.
+ * Finds the local member's record: one that matches a peer URL literally, or else one that resolves
+ * to the same address. Only the fallback requires the host names to be resolvable already.
  */
 async function ownRecord(
   records: readonly SrvRecord[],

@@ -1,11 +1,11 @@
-/** Starts a server in this process that can also find its cluster by discovery. */
+/** Starts an in-process server with support for cluster discovery. */
 
 import { extensions } from "@kvorum/extensions";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import { type Ports, type RunningServer, type ServerConfig, startServer } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
-/** As startServer() of `@kvorum/server`. */
+/** Like startServer() of `@kvorum/server`, with discovery support. */
 export function startWithDiscovery(
   config: ServerConfig,
   log: Logger,
@@ -16,7 +16,7 @@ export function startWithDiscovery(
     extensions,
     clock: systemClock,
     timers: systemTimers,
-    // Loaded where it is needed: few starts are.
+    // Loaded lazily, because few startups need discovery.
     discover: async (...asked) => (await import("./discover.ts")).discover(...asked),
   });
 }

@@ -1,11 +1,11 @@
 /**
- * Members that meet at a token in the keys of another cluster, as etcd 3.6 and later do:
+ * v3 discovery, as in etcd 3.6 and later. Members register under a token in another cluster:
  *
- *   /_etcd/registry/<token>/_config/size     how many found the cluster; its operator puts it
- *   /_etcd/registry/<token>/members/<id>     `name=url,name=url` of one founder
+ *   /_etcd/registry/<token>/_config/size     initial cluster size, set by the operator
+ *   /_etcd/registry/<token>/members/<id>     `name=url,name=url` of one initial member
  *
- * The first `size` registrations, by the revision that made them, are the cluster. Whoever comes
- * later is refused: the token was used.
+ * The first `size` registrations, by create revision, form the cluster. Later members are rejected
+ * because the token is already used.
  */
 
 import { setTimeout as pause } from "node:timers/promises";
@@ -30,14 +30,14 @@ type Config = Pick<ServerConfig, "name" | "initialAdvertisePeerUrls" | "discover
 const REGISTRY = "/_etcd/registry";
 const FIRST_PAUSE_MS = 1000;
 const LONGEST_PAUSE_MS = 16_000;
-/** What calls end with while nobody answers. */
+/** Status codes that indicate that the service is unreachable. */
 const AWAY: ReadonlySet<number> = new Set([GrpcStatus.Unavailable, GrpcStatus.DeadlineExceeded]);
 const text = new TextDecoder();
 const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 class DiscoveryError extends Error {
   override readonly name = "DiscoveryError";
-  /** Somebody else founds, or founded, a cluster with this token. */
+  /** Whether other members are bootstrapping, or have bootstrapped, a cluster with this token. */
   readonly isTokenUsed: boolean;
 
   constructor(message: string, options: { isTokenUsed: boolean } = { isTokenUsed: false }) {
@@ -46,7 +46,7 @@ class DiscoveryError extends Error {
   }
 }
 
-/** Null: refused, and the reason has been logged as etcd does. */
+/** Returns null if discovery fails, after logging the reason as etcd does. */
 export async function membersByToken(
   config: Config,
   log: Logger,
@@ -63,7 +63,7 @@ export async function membersByToken(
       error instanceof EndpointError ||
       (error instanceof Error && "code" in error);
     if (!isForeseen) throw error;
-    // What stood in the way until the time was over.
+    // On a timeout, include the underlying cause.
     const isLate = error instanceof ClientError && error.code === "ContextDeadlineExceeded";
     const reason = isLate ? `${error.message}: ${error.description}` : error.message;
     const fields = { "discovery-token": discovery.token, error: reason };
@@ -77,7 +77,9 @@ export async function membersByToken(
 
 interface Founders {
   readonly sizeCount: number;
-  /** In the order of their registration; more than `sizeCount` where some came too late. */
+  /**
+   * In registration order. Has more than `sizeCount` entries if some members registered too late.
+   */
   readonly registered: readonly { readonly key: string; readonly urls: string }[];
   readonly revision: number;
 }
@@ -111,7 +113,7 @@ class TokenDiscovery {
     await this.#client.unary(kv.put, { key: bytes(this.#ownKey), value: bytes(this.#ownUrls) });
     this.#log.info("member registered itself with the discovery service", { key: this.#ownKey });
     let founders = await this.#founders();
-    // Somebody else may have taken the last place in between.
+    // Another member may have taken the last slot since the first check.
     this.#checkPlace(founders);
     if (founders.registered.length < founders.sizeCount) {
       founders = await this.#waitForOthers(founders);
@@ -121,7 +123,10 @@ class TokenDiscovery {
     return { initialCluster: members.join(","), initialClusterToken: this.#token };
   }
 
-  /** Members and the service often start together: it is waited for, as in etcd. */
+  /**
+   * Reads the registry, retrying with backoff as etcd does, because members and the service often
+   * start together.
+   */
   async #firstLook(): Promise<Founders> {
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
       try {
@@ -148,7 +153,7 @@ class TokenDiscovery {
     const prefix = `${this.#prefix}/members/`;
     const { kvs, header } = await this.#client.unary(kv.range, {
       key: bytes(prefix),
-      // The next byte after the slash.
+      // `0` is the byte that follows `/`.
       rangeEnd: bytes(`${prefix.slice(0, -1)}0`),
     });
     const registered = [...kvs]
@@ -157,14 +162,16 @@ class TokenDiscovery {
     return { sizeCount, registered, revision: header?.revision ?? 0 };
   }
 
-  /** @throws DiscoveryError where others have all the places. */
+  /** @throws DiscoveryError if other members have taken all slots. */
   #checkPlace({ registered, sizeCount }: Founders): void {
     const first = registered.slice(0, sizeCount);
     if (first.length < sizeCount || first.some(({ key }) => key === this.#ownKey)) return;
     throw new DiscoveryError("cluster is full", { isTokenUsed: true });
   }
 
-  /** Without a limit, as founders are started by people. */
+  /**
+   * Waits for the other initial members. There is no timeout, because they may be started by hand.
+   */
   async #waitForOthers(start: Founders): Promise<Founders> {
     let founders = start;
     const watches = new WatchConnection(this.#client, { requireLeader: false });
@@ -196,7 +203,7 @@ class TokenDiscovery {
   }
 }
 
-/** @throws DiscoveryError where two founders would be one member. */
+/** @throws DiscoveryError if two initial members have the same name. */
 function checkNames(members: readonly string[]): void {
   const names = members.map((urls) => urls.slice(0, urls.indexOf("=")));
   const repeated = names.find((name, i) => names.indexOf(name) !== i);

@@ -1,12 +1,12 @@
 /**
- * Members that meet at a URL: a directory in the v2 API of another cluster, the token, in which each
- * puts its name and peer URLs. docs/spec/v2-api.md 11.
+ * v2 discovery. The discovery URL, or token, is a directory in another cluster's v2 API, in which
+ * each member registers its name and peer URLs. See docs/spec/v2-api.md 11.
  *
- *   <url>/_config/size   how many found the cluster; whoever made the token puts it
- *   <url>/<member id>    `name=url,name=url` of one of them
+ *   <url>/_config/size   initial cluster size, set by the token's creator
+ *   <url>/<member id>    `name=url,name=url` of one initial member
  *
- * The first `size` of them, by their creation, are the cluster. Whoever comes later becomes a proxy
- * of it, or ends.
+ * The first `size` registrations, in creation order, form the cluster. A later member becomes a
+ * proxy for the cluster or exits.
  */
 
 import { withoutUrlPasswords } from "@kvorum/base";
@@ -25,7 +25,7 @@ class DiscoveryError extends Error {
   }
 }
 
-/** The cluster has its members without this one, which is to be a proxy of it. */
+/** Thrown if the cluster is already full, so that this process can become a proxy for it. */
 export class SurplusMember extends Error {
   override readonly name = "SurplusMember";
   readonly initialCluster: string;
@@ -36,7 +36,11 @@ export class SurplusMember extends Error {
   }
 }
 
-/** Null: refused, and the reason has been logged. @throws SurplusMember. */
+/**
+ * Returns null if discovery fails, after logging the reason.
+ *
+ * @throws SurplusMember if the cluster is full and the fallback is "proxy".
+ */
 export async function membersByUrl(config: Config, log: Logger): Promise<DiscoveredCluster | null> {
   try {
     return await new UrlDiscovery(config, log).join();
@@ -53,8 +57,10 @@ export async function membersByUrl(config: Config, log: Logger): Promise<Discove
 }
 
 /**
- * The cluster as one learns it who is no member, and waits until it is complete: `name=url,name=url`.
- * @throws Error with the reason.
+ * Waits, without registering, until all initial members have registered. Returns the cluster as
+ * `name=url,name=url`.
+ *
+ * @throws Error with the reason for the failure.
  */
 export async function clusterByUrl(config: Config, log: Logger): Promise<string> {
   return clusterOf(await new UrlDiscovery(config, log).untilComplete());
@@ -69,9 +75,9 @@ interface Node {
 
 interface Founders {
   readonly sizeCount: number;
-  /** By their creation. */
+  /** In creation order. */
   readonly registered: readonly { readonly id: string; readonly urls: string }[];
-  /** What comes after it has not been seen. */
+  /** The etcd index of this listing; later changes are not included. */
   readonly index: number;
 }
 
@@ -86,7 +92,7 @@ class UrlDiscovery {
   constructor(config: Config, log: Logger) {
     const { url, httpProxy } = config.discovery;
     this.#log = log;
-    // Go members make their ids from it too.
+    // Go etcd members also derive their IDs from the URL.
     this.#token = url;
     const { url: service, authorization } = withoutCredentials(url);
     this.#url = apiUrl(service);
@@ -119,13 +125,13 @@ class UrlDiscovery {
     return { initialCluster: clusterOf(founders), initialClusterToken: this.#token };
   }
 
-  /** By an attempt whose answer was lost. */
+  /** Whether this member was already registered by an attempt whose response was lost. */
   async #isRegistered(): Promise<boolean> {
     const { registered } = await this.#founders();
     return registered.some(({ id, urls }) => id === this.#id && urls === this.#ownUrls);
   }
 
-  /** @param check - sees the founders after each look. */
+  /** @param check - called with the initial members after each poll. */
   async untilComplete(check: (founders: Founders) => void = () => {}): Promise<Founders> {
     for (;;) {
       const founders = await this.#founders();
@@ -157,7 +163,7 @@ class UrlDiscovery {
     return { sizeCount, registered, index: listing.index };
   }
 
-  /** @throws SurplusMember where others have all the places. */
+  /** @throws SurplusMember if other members have taken all slots. */
   #checkPlace(founders: Founders): void {
     const first = founders.registered.slice(0, founders.sizeCount);
     if (first.length < founders.sizeCount || first.some(({ id }) => id === this.#id)) return;
@@ -165,7 +171,7 @@ class UrlDiscovery {
   }
 }
 
-/** @throws DiscoveryError where two founders would be one member, or one has no URL. */
+/** @throws DiscoveryError if two initial members have the same name, or one has no URL. */
 function clusterOf({ registered, sizeCount }: Founders): string {
   const members = registered.slice(0, sizeCount).map(({ urls }) => urls);
   const names = members.map((urls) => urls.slice(0, urls.indexOf("=")));
@@ -178,7 +184,7 @@ function clusterOf({ registered, sizeCount }: Founders): string {
   return members.join(",");
 }
 
-/** Null where the text is no answer of the v2 API. */
+/** Returns null if `text` is not a v2 API response. */
 function nodeOf(text: string): Node | null {
   try {
     return (JSON.parse(text) as { node?: Node } | null)?.node ?? null;
@@ -187,7 +193,12 @@ function nodeOf(text: string): Node | null {
   }
 }
 
-/** A service may have its tokens right below its host. @throws DiscoveryError. */
+/**
+ * Returns the token's v2 API URL. Adds `/v2/keys` if it is missing, because a service may list
+ * tokens directly under its host.
+ *
+ * @throws DiscoveryError if the URL is invalid.
+ */
 function apiUrl(text: string): string {
   let url: URL;
   try {

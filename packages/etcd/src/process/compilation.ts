@@ -1,26 +1,30 @@
-/** When V8 optimises the member's functions. docs/decisions/0010-early-optimisation.md. */
+/**
+ * Tunes when V8 optimises the member's functions. See docs/decisions/0010-early-optimisation.md.
+ */
 
 import { setFlagsFromString } from "node:v8";
 import type { Worker } from "node:worker_threads";
 
 interface Thresholds {
-  /** After the member is ready: until then V8 compiles at its own pace. */
+  /** Delay after the member is ready. Until then V8 uses its default thresholds. */
   readonly afterMs: number;
-  /** V8 tells of a flag that it does not know on the standard error, so each version gets its own. */
+  /** V8 reports unknown flags on stderr, so each version has its own list. */
   readonly flags: readonly string[];
-  /** The same flags as V8 has them by itself. */
+  /** The same flags with V8's default values. */
   readonly defaults: readonly string[];
 }
 
-/** Node 20: bytes of a function's bytecode that run before V8 looks whether it is worth it. */
+/**
+ * Node 20 counts the bytes of bytecode that a function executes before V8 considers optimising it.
+ */
 const BY_BYTES: Thresholds = {
   afterMs: 1000,
   flags: ["--interrupt-budget=16000"],
   defaults: ["--interrupt-budget=67584"],
 };
 /**
- * Node 22 and later count calls, of the function and since it last met something new. They concern the
- * quick optimising compiler, which Node 22 leaves off.
+ * Node 22 and later count a function's calls, both in total and since its last inline cache update.
+ * The flags apply to Maglev, the fast optimising compiler, which Node 22 disables.
  */
 const BY_CALLS: Thresholds = {
   afterMs: 0,
@@ -28,16 +32,18 @@ const BY_CALLS: Thresholds = {
   defaults: ["--invocation-count-for-maglev=400", "--minimum-invocations-after-ic-update=500"],
 };
 
-/** Of a version of V8 as `process.versions` names it. */
+/** Returns the thresholds for a V8 version as given in `process.versions`. */
 export function thresholdsOf(v8Version: string): Thresholds {
   return Number.parseInt(v8Version, 10) < 12 ? BY_BYTES : BY_CALLS;
 }
 
 /**
- * A member does the same few things all its life: V8 need not watch them for long.
+ * Lowers V8's optimisation thresholds. A member runs the same few code paths throughout, so V8 does
+ * not need to profile them for long.
  *
- * Under other flags than its own, V8 refuses the compiled code of Node's modules, which doubles what the
- * start of a thread costs. So it has its own from then until the thread's first message.
+ * With non-default flags, V8 rejects the code cache of Node's built-in modules, which doubles the
+ * cost of starting a thread. The defaults are therefore restored from a worker's creation until its
+ * first message.
  */
 export function optimiseEarly(): void {
   const { afterMs, flags, defaults } = thresholdsOf(process.versions.v8);

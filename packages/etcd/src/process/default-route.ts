@@ -1,9 +1,12 @@
-/** The address that other hosts most likely know this one by: that of the default route. */
+/**
+ * Finds the address of the default route's interface, which other hosts most likely use to reach
+ * this host.
+ */
 
 import { readFileSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 
-/** Null where there is no default route, or no way to tell. */
+/** Returns null if there is no default route or it cannot be determined. */
 export function defaultRouteAddress(): string | null {
   let table: string;
   try {
@@ -17,7 +20,7 @@ export function defaultRouteAddress(): string | null {
   return addresses.find(({ family }) => family === "IPv4")?.address ?? null;
 }
 
-/** The interface of the first route to 0.0.0.0/0 in Linux's table. */
+/** Returns the interface of the first route to 0.0.0.0/0 in Linux's routing table. */
 export function defaultInterface(table: string): string | null {
   for (const line of table.split("\n").slice(1)) {
     const [name, destination, , flags, , , , mask] = line.split("\t");

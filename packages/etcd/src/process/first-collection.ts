@@ -1,18 +1,22 @@
-/** V8's first garbage collections, at a time when nobody waits. docs/decisions/0010-early-optimisation.md. */
+/**
+ * Runs V8's first garbage collection while no request is waiting. See
+ * docs/decisions/0010-early-optimisation.md.
+ */
 
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
-/** A larger heap has had them, and another one would take long. */
+/** A larger heap has already had its first collections, and another would be slow. */
 const MAX_HEAP_BYTES = 32 << 20;
 
 /**
- * What a start leaves behind is copied twice and marked once, as soon as the first requests have filled
- * the young generation. One collection does that in a third of the time. False: there was none.
+ * Collects the garbage from startup. Otherwise the surviving objects are copied twice and marked
+ * once as soon as the first requests fill the young generation; one explicit collection takes a
+ * third of that time. Returns false if no collection ran.
  */
 export function collectStartGarbage(): boolean {
   if (getHeapStatistics().used_heap_size > MAX_HEAP_BYTES) return false;
-  // The function is a global of contexts that are made under this flag.
+  // `gc` is a global in contexts that are created while this flag is set.
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("globalThis.gc") as (() => void) | undefined;
   setFlagsFromString("--no-expose-gc");

@@ -1,6 +1,6 @@
 /**
- * --nice: how the kernel ranks the member among its neighbours. A member needs the processor often
- * and for moments; on a busy machine each of these moments waits its turn.
+ * Implements --nice, the member's scheduling priority. A member needs the CPU in frequent, short
+ * bursts, and on a busy host each burst waits in the run queue.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
@@ -8,7 +8,10 @@ import { getPriority, setPriority } from "node:os";
 import { DEFAULT_NICENESS } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
-/** The system's part: what it says now, and the changes, which throw where it does not allow them. */
+/**
+ * The OS interface for reading and setting the priority. The setters throw if the OS denies the
+ * change.
+ */
 export interface Ranking {
   current(): number;
   rankThread(niceness: number): void;
@@ -16,8 +19,9 @@ export interface Ranking {
 }
 
 /**
- * Linux ranks threads, and those that are started later inherit it. V8's own were there before: they
- * compile what is busy, and ranked like the member they would take the processors from it.
+ * On Linux, priority is per thread and is inherited by new threads. V8's background threads already
+ * exist and keep their priority. They compile hot code, and at the member's priority they would
+ * take CPU time from it.
  */
 const systemRanking: Ranking = {
   current: () => getPriority(),
@@ -26,9 +30,10 @@ const systemRanking: Ranking = {
 };
 
 /**
- * Where Linux groups processes by session (sched(7), "autogroup"), niceness counts within a session
- * only, and each session gets the same share. A service has a session to itself, which is ranked
- * like the member; one that a shell started shares the shell's, which stays as it is.
+ * If Linux groups processes by session (sched(7), "autogroup"), niceness applies only within a
+ * session, and each session gets an equal share. A service has its own session, which gets the
+ * member's niceness. A process started from a shell shares the shell's session, which is left
+ * unchanged.
  */
 function rankOwnSession(niceness: number): void {
   if (process.platform !== "linux") return;
@@ -36,20 +41,24 @@ function rankOwnSession(niceness: number): void {
   try {
     writeFileSync("/proc/self/autogroup", String(niceness), { flag: "r+" });
   } catch (error) {
-    // A kernel without such groups has no such file.
+    // The file does not exist on kernels without autogroups.
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
   }
 }
 
-/** The session of a line of /proc/PID/stat; the name in parentheses may contain anything. */
+/**
+ * Parses the session ID from /proc/PID/stat. The command name in parentheses may contain any
+ * character.
+ */
 export function sessionOf(stat: string): number {
   const [, , , session] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return Number(session);
 }
 
 /**
- * Before further threads are started, which inherit it. The default leaves a process alone that its
- * starter has ranked, as by nice(1) or a systemd unit. What is refused stays as it is.
+ * Sets the process priority. Call it before starting more threads, which inherit the priority. The
+ * default value does not override a priority set by the parent, such as nice(1) or a systemd unit.
+ * If the OS denies a change, the failure is only logged.
  */
 export function applyNiceness(
   niceness: number,

@@ -1,4 +1,4 @@
-/** The standard streams for texts. A reader that has gone ends the program as SIGPIPE would, silently. */
+/** Text output to stdout and stderr. A broken pipe exits the process silently, as SIGPIPE would. */
 
 import type { SubcommandStreams } from "../subcommand.ts";
 
@@ -17,7 +17,7 @@ function write(stream: NodeJS.WriteStream, text: string): void {
   stream.write(text);
 }
 
-// Node.js opens each of them when it is first asked for.
+// Node.js opens each stream lazily, on first access.
 export const standardStreams: SubcommandStreams = {
   stdout: { write: (text) => write(process.stdout, text) },
   stderr: { write: (text) => write(process.stderr, text) },

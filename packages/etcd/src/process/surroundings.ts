@@ -1,4 +1,4 @@
-/** What a start needs of the machine and of Node.js, whoever asks for it. */
+/** The host and Node.js dependencies that every kind of startup needs. */
 
 import { readFileSync } from "node:fs";
 import { endianness } from "node:os";

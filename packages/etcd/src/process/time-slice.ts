@@ -1,7 +1,7 @@
 /**
- * On a busy machine a member that wakes up waits until a neighbour's time slice is over, several times
- * for each request. Since Linux 6.12 a thread with a shorter slice goes first, and gets no larger share
- * for it. docs/decisions/0010-early-optimisation.md.
+ * On a busy host, a member that wakes up waits for another process's time slice to finish, several
+ * times per request. Since Linux 6.12, a thread with a shorter slice is scheduled first, without
+ * getting a larger CPU share. See docs/decisions/0010-early-optimisation.md.
  */
 
 import { readFileSync } from "node:fs";
@@ -11,18 +11,18 @@ import { systemTimers } from "@kvorum/http2";
 import { shortenTimeSlice } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
-/** Half of the kernel's own on two processors, and enough for a lone request. */
+/** Half of the kernel's default on two CPUs, and enough for a single request. */
 const SLICE_NS = 700_000;
 const CHECK_INTERVAL_MS = 2000;
-/** Shorter waits between two checks are nobody's trouble. */
+/** Less run-queue wait time than this between two checks is negligible. */
 const NOTABLE_WAIT_NS = 50_000_000;
 
 export interface SchedulerPorts {
   readonly timers: Timers;
   niceness(): number;
-  /** A file of /proc/self; null where the system has none. */
+  /** Reads a file in /proc/self. Returns null if the system does not have it. */
   read(name: "status" | "schedstat"): string | null;
-  /** False where the slice stays as it is. */
+  /** Returns false if the time slice was not changed. */
   shorten(sliceNs: number): boolean;
 }
 
@@ -40,14 +40,15 @@ const systemPorts: SchedulerPorts = {
 };
 
 /**
- * Asks for short slices once the main thread has waited for a processor longer than it has run. Not
- * before, since the way to the C library takes over 10 ms to load.
+ * Requests shorter time slices once the main thread has waited for a CPU longer than it has run.
+ * This is deferred because the binding to the C library takes over 10 ms to load.
  */
 export function shortenSlicesWhenBusy(
   log: Pick<Logger, "info">,
   ports: SchedulerPorts = systemPorts,
 ): void {
-  // A member that ranks like its neighbours gains nothing, and a seccomp filter may kill for the call.
+  // A member without raised priority gains nothing, and a seccomp filter may kill the process for
+  // this system call.
   if (ports.niceness() >= 0 || !/^Seccomp:\s+0$/m.test(ports.read("status") ?? "")) return;
   const check = (before: { ranNs: number; waitedNs: number }): void => {
     const [ranNs = 0, waitedNs = 0] = (ports.read("schedstat") ?? "").split(" ").map(Number);

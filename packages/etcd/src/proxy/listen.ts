@@ -1,4 +1,4 @@
-/** Listeners for the proxies: those of a member, with its TLS. */
+/** Listeners for the proxies, reusing the member's listener and TLS code. */
 
 import type { Clock, Timers } from "@kvorum/base";
 import type { Listen, ListenTls } from "@kvorum/proxy";
@@ -25,7 +25,7 @@ export function listening(ports: { readonly clock: Clock; readonly timers: Timer
   };
 }
 
-/** A member's settings in which there is nothing but this listener. */
+/** Builds a member configuration that contains only this listener. */
 function tlsConfig(
   tls: ListenTls | null,
   url: ReturnType<typeof parseServerUrl>,

@@ -11,7 +11,7 @@ import { listening } from "./listen.ts";
 const PROFILES = "/debug/pprof/";
 const MAX_PROFILE_BYTES = 64 << 20;
 
-/** @param words - the subcommand's name and what follows */
+/** @param words - the subcommand's name and its arguments */
 export async function runProxy(
   words: readonly string[],
   streams: SubcommandStreams,
@@ -32,10 +32,13 @@ export async function runProxy(
   });
 }
 
-/** How long the work of a stop may take, in milliseconds. */
+/** Timeout for graceful shutdown, in milliseconds. */
 const STOP_LIMIT_MS = 2000;
 
-/** The process ends as if the signal had killed it; the first of a container cannot be killed so. */
+/**
+ * On SIGTERM or SIGINT, runs `work` and then re-raises the signal. PID 1 in a container cannot be
+ * killed that way, so it exits with code 0.
+ */
 function endBySignal(work: () => Promise<void>): void {
   for (const signal of ["SIGTERM", "SIGINT"] as const) {
     process.once(signal, () => {

@@ -3,7 +3,7 @@ import { type CommandCall, completionAnswer, completionScripts } from "@kvorum/c
 import { FrameworkError, requireArguments } from "../framework-error.ts";
 import { globalFlags } from "../global-flags.ts";
 
-/** `completion <shell>`: etcdctl's scripts under our name. */
+/** `completion <shell>`: prints etcdctl's completion script with the name replaced by etcdutl. */
 export async function run(call: CommandCall): Promise<number> {
   requireArguments(call, 1);
   const script = completionScripts.get(call.args[0]!);
@@ -16,7 +16,7 @@ export async function run(call: CommandCall): Promise<number> {
   return 0;
 }
 
-/** `__complete <word...>`: what the last word, unfinished, may become. */
+/** `__complete <word...>`: prints the completions for the last, partial argument. */
 export async function complete({ path, args, terminal }: CommandCall): Promise<number> {
   terminal.writeOut(completionAnswer(path[0], args, globalFlags));
   return 0;

@@ -1,4 +1,4 @@
-/** What a command's work may end in, as against bugs: the message and exit code 1. */
+/** Expected command failures, as opposed to bugs. They print their message and exit with code 1. */
 
 import { AssertionError, CorruptionError } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-line";
@@ -7,7 +7,7 @@ import { UrlError } from "@kvorum/store";
 import { HandBackError } from "../hand-back/hand-back-error.ts";
 import { RestoreError } from "../restore/restore-error.ts";
 
-/** The error to throw in the place of `error`. */
+/** Wraps an expected error in a CommandError. Returns any other error unchanged. */
 export function foreseen(error: unknown): unknown {
   const isForeseen =
     error instanceof HandBackError ||
@@ -15,9 +15,9 @@ export function foreseen(error: unknown): unknown {
     error instanceof StorageError ||
     error instanceof CorruptionError ||
     error instanceof UrlError ||
-    // Of code that checks what it reads with assertions.
+    // Thrown by code that validates its input with assertions.
     error instanceof AssertionError ||
-    // Of the operating system, such as a file that this user may not read.
+    // System errors, such as a file that this user cannot read.
     (error instanceof Error && "syscall" in error);
   return isForeseen ? new CommandError(ExitCode.Error, error.message, error) : error;
 }

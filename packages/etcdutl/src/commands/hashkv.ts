@@ -13,7 +13,7 @@ import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";
 
-/** `hashkv <file>`: what the server's HashKV gives, without a change to the file. */
+/** `hashkv <file>`: computes the same hash as the server's HashKV, without modifying the file. */
 export async function run(call: CommandCall): Promise<number> {
   const { flags, terminal } = call;
   requireArguments(call, 1);

@@ -99,7 +99,7 @@ async function migrate(
   }
 }
 
-/** @throws CommandError in etcd's words. */
+/** @throws CommandError with etcd's error message. */
 function parseTarget(text: string): MinorVersion {
   const parts = text.split(".");
   if (parts.length !== 2) {
@@ -121,7 +121,7 @@ function parseTarget(text: string): MinorVersion {
   return target;
 }
 
-/** What a start would read from the log. */
+/** Returns the WAL entries that a member would read at startup. */
 function newestEntries(fileSystem: FileSystem, directory: string): readonly raftpb.Entry[] {
   if (!Wal.exists({ fileSystem, directory })) {
     throw new MigrationError(

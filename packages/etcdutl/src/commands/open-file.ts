@@ -1,4 +1,4 @@
-/** Opens the database file that a command line names, with etcdutl's messages where it cannot. */
+/** Opens the database file named on the command line. Failures use etcdutl's error messages. */
 
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
@@ -44,8 +44,8 @@ export interface LockedFile {
 }
 
 /**
- * Opens the file to read it, once no Go member writes to it.
- * @param options.exitCode - of a file that is no database, or not free in time.
+ * Opens the file for reading, after waiting until no Go member is writing to it.
+ * @param options.exitCode - used if the file is not a database or the lock times out.
  */
 export async function openToRead(
   call: CommandCall,

@@ -1,6 +1,9 @@
 import { badFeature, type FlagSet, OUTPUT_FORMATS, type OutputFormat } from "@kvorum/command-line";
 
-/** @throws CommandError before any work, as etcdutl: nothing here has a protobuf form. */
+/**
+ * @throws CommandError for an unsupported format, before any work is done, as Go etcdutl does. No
+ *   command has protobuf output.
+ */
 export function outputFormat(flags: FlagSet): OutputFormat {
   const name = flags.string("write-out");
   const format = OUTPUT_FORMATS.find((one) => one === name);

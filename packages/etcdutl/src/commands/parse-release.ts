@@ -1,7 +1,7 @@
 import { badArguments } from "@kvorum/command-line";
 import { Release } from "../hand-back/release.ts";
 
-/** The value of --target-version: a release of Go etcd. */
+/** Parses --target-version, which names a Go etcd release. */
 export function parseRelease(text: string): Release {
   if (!/^\d+\.\d+$/.test(text)) {
     throw badArguments(`wrong target version format, expected "X.Y", got ${JSON.stringify(text)}`);

@@ -76,7 +76,7 @@ export async function run(call: CommandCall): Promise<number> {
     const file = await openToRead(call, path, { exitCode: ExitCode.Error, timeoutNs: 0n });
     try {
       for (const _slice of file.database.check()) {
-        // Nobody else waits for this thread.
+        // No need to yield: nothing else runs on this thread.
       }
       progress.begin(`restoring ${path}`, file.database.sizeInUseBytes);
       await restore(file.database, {

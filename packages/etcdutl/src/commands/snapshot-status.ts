@@ -18,17 +18,17 @@ import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";
 
 interface SnapshotStatus {
-  /** CRC-32C over the name of each bucket and its pairs. */
+  /** CRC-32C of each bucket's name and key-value pairs. */
   readonly hash: number;
   readonly revision: number;
-  /** Keys that exist now. */
+  /** Number of live keys. */
   readonly totalKey: number;
   readonly totalSize: number;
-  /** Of the storage; empty before 3.6. */
+  /** The storage version. Empty before 3.6. */
   readonly version: string;
 }
 
-/** `snapshot status <file>`: of a saved snapshot or of a member's database. */
+/** `snapshot status <file>`: accepts a saved snapshot or a member's database. */
 export async function run(call: CommandCall): Promise<number> {
   if (call.args.length !== 1) {
     throw badArguments("snapshot status requires exactly one argument");
@@ -57,7 +57,7 @@ export async function run(call: CommandCall): Promise<number> {
 function checkIntegrity(database: DatabaseFile): void {
   try {
     for (const _slice of database.check()) {
-      // Nobody else waits for this thread.
+      // No need to yield: nothing else runs on this thread.
     }
   } catch (error) {
     if (!(error instanceof CorruptionError)) throw error;
@@ -82,7 +82,7 @@ function statusOf(database: DatabaseFile, progress: Progress): SnapshotStatus {
       return true;
     });
   }
-  // Read at once: what the view gives holds until the next read.
+  // Decode immediately: the bytes that the view returns are valid only until the next read.
   const version = bytesToUtf8(
     database.view.get("meta", utf8ToBytes("storageVersion")) ?? new Uint8Array(0),
   );

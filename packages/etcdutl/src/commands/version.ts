@@ -1,10 +1,10 @@
 import { type CommandCall, writeProductNote } from "@kvorum/command-line";
 
-/** The etcd release whose behaviour this is. */
+/** The etcd release whose behaviour this tool matches. */
 const VERSION = "3.7.1";
 const API_VERSION = "3.7";
 
-/** `version`: knows no format. */
+/** `version`: ignores the output format. */
 export async function run(call: CommandCall): Promise<number> {
   call.terminal.writeOut(`etcdutl version: ${VERSION}\nAPI version: ${API_VERSION}\n`);
   writeProductNote(call.terminal);

@@ -1,6 +1,6 @@
 import type { BackendView } from "@kvorum/storage";
 
-/** A view that tells how many bytes of keys and values were read from it. */
+/** Wraps a view to report how many key and value bytes have been read from it. */
 export function counted(
   view: Pick<BackendView, "scan">,
   onProgress: (doneBytes: number) => void,

@@ -1,6 +1,6 @@
 /**
- * A database file of either kind, opened to be read: bbolt, which Go members and saved snapshots
- * have, or a store of ours. Told apart by their first page.
+ * Read-only access to a database file: either bbolt (Go members and saved snapshots) or Kvorum's
+ * LMDB store. The format is detected from the first page.
  */
 
 import { bytesToUtf8, CorruptionError, type Timers } from "@kvorum/base";
@@ -23,14 +23,17 @@ export interface DatabaseFile {
   readonly kind: "bbolt" | "lmdb";
   readonly path: string;
   readonly view: BackendView;
-  /** All that it has, in the order of their names. */
+  /** All buckets in the file, sorted by name. */
   readonly buckets: readonly string[];
-  /** Of its pages, without what follows them. */
+  /** Total size of the database pages, excluding any trailing bytes. */
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;
-  /** Every pair of a bucket, those that etcd does not know included. */
+  /** Visits every key-value pair of a bucket, including those unknown to etcd. */
   scan(bucket: string, visit: (key: Uint8Array, value: Uint8Array) => boolean): void;
-  /** Looks at the whole file, in slices. @throws CorruptionError at the first fault. */
+  /**
+   * Validates the whole file incrementally.
+   * @throws CorruptionError at the first problem.
+   */
   check(): Generator<unknown, void>;
   close(): Promise<void>;
 }
@@ -38,7 +41,7 @@ export interface DatabaseFile {
 const LMDB_MAGIC = 0xbeefc0de;
 const LMDB_MAGIC_AT = 24;
 
-/** @throws CorruptionError where the file is of neither kind, naming it and the offset. */
+/** @throws CorruptionError with the file name and offset if the file is neither bbolt nor LMDB. */
 export function openDatabaseFile(
   path: string,
   ports: { readonly fileSystem: FileSystem; readonly timers: Timers },
@@ -81,7 +84,7 @@ function openLmdb(
   ports: { readonly fileSystem: FileSystem; readonly timers: Timers },
 ): DatabaseFile {
   const backend = LmdbBackend.openToRead({ path, ...ports });
-  // Reading makes this file too where it is missing, in a copy of a store for example.
+  // Even a read-only open creates the lock file if it is missing, as in a copy of a store.
   ownerOf(path)(`${path}-lock`);
   const view = backend.openView();
   const scan: DatabaseFile["scan"] = (bucket, visit) =>
@@ -94,7 +97,7 @@ function openLmdb(
     sizeBytes: backend.sizeBytes,
     sizeInUseBytes: backend.sizeInUseBytes,
     scan,
-    // Each record has a checksum, which reading it compares.
+    // Reading a record verifies its checksum.
     *check() {
       for (const bucket of exportedBuckets) {
         scan(bucket, () => true);
@@ -108,7 +111,9 @@ function openLmdb(
   };
 }
 
-/** Main revision of the last record of bucket `key`; 0 where there is none. */
+/**
+ * Returns the main revision of the last record in the `key` bucket, or 0 if the bucket is empty.
+ */
 export function lastRevision(view: Pick<BackendView, "scan">): number {
   const firstFrom = (main: number): number => {
     let found = 0;

@@ -1,8 +1,10 @@
 /**
- * The lock that a Go member holds on its database (`flock`, which is not the kind that we take on
- * other files). Node has no call for it, so the system's `flock` command takes it on a descriptor
- * of ours: the lock belongs to the open file and stays until we close it. Where the command is
- * missing, nothing is locked, and it is the operator who knows that no member runs.
+ * The lock that a Go member holds on its database. It uses `flock`, unlike the locks that Kvorum
+ * takes on other files. Node has no API for it, so the system's `flock` command locks an inherited
+ * descriptor. The lock belongs to the open file description and lasts until we close it.
+ *
+ * If the command is missing, nothing is locked and the operator must ensure that no member is
+ * running.
  */
 
 import { spawnSync } from "node:child_process";
@@ -14,17 +16,17 @@ const RETRY_MS = 50;
 const NOTICE_NS = 1_000_000_000n;
 const NANOSECONDS_PER_MS = 1_000_000n;
 
-/** Both meta pages of a database lie within, however large its pages are. */
+/** Covers both meta pages of a database, for any page size. */
 const HEAD_BYTES = 1 << 17;
 
 export interface FileLock {
-  /** Whether the path still leads to the locked file: a member replaces its file online. */
+  /** Whether the path still refers to the locked file. A running member can replace its file. */
   isCurrent(): boolean;
   /**
-   * To be called once another file has taken the place of the locked one for good. A member that
-   * has been started meanwhile waits for the lock of a file that is deleted, and would lose what it
-   * writes there: the file is made invalid, so that this member ends and finds the new one when it
-   * is started again. A file that has another name stays as it is.
+   * Call after the locked file has been permanently replaced. A member started in the meantime is
+   * waiting for the lock on the deleted file and would lose anything it wrote there. Invalidating
+   * the file makes that member exit, and it opens the new file on restart. A file that has another
+   * hard link is left intact.
    */
   invalidateReplaced(): void;
   release(): void;
@@ -34,14 +36,16 @@ interface Wanted {
   readonly path: string;
   readonly kind: "shared" | "exclusive";
   readonly terminal: Terminal;
-  /** Whether a member runs without this lock, as one does for an instant of an online `defrag`. */
+  /**
+   * Whether a member is running without this lock, as happens briefly during an online `defrag`.
+   */
   readonly isMemberRunning?: () => boolean;
 }
 
-/** Null where somebody else has it until the time is over. */
+/** Locks the database. Returns null if another process still holds the lock at the timeout. */
 export async function lockDatabase(
   options: Wanted & {
-    /** 0: for ever. */
+    /** 0 waits forever. */
     readonly timeoutNs: bigint;
   },
 ): Promise<FileLock | null> {
@@ -66,7 +70,7 @@ export async function lockDatabase(
   }
 }
 
-/** Opens the path anew each time: a member that is defragmented online replaces its file. */
+/** Reopens the path on every attempt, because online defragmentation replaces the file. */
 function tryLock(wanted: Wanted): FileLock | null {
   const { path, kind, terminal, isMemberRunning } = wanted;
   const descriptor = openSync(path, kind === "shared" ? "r" : "r+");
@@ -97,7 +101,7 @@ function heldLock(held: {
       try {
         writeSync(descriptor, Buffer.alloc(Math.min(size, HEAD_BYTES)), 0, null, 0);
       } catch (error) {
-        // The new file is in place whatever becomes of the old one.
+        // Not fatal: the new file is already in place.
         writeLog(terminal, {
           level: "warn",
           caller: "database/file-lock.ts",

@@ -1,11 +1,11 @@
 /**
- * Root may look after the data of a member that runs as another user, who could not open what root
- * has made there. So new files get the owner of the database.
+ * Root may maintain the data of a member that runs as another user, and that user could not open
+ * files created by root. New files therefore get the same owner as the database.
  */
 
 import { chownSync, existsSync, statSync } from "node:fs";
 
-/** Gives those of the files that are there to whoever owns the database now. */
+/** Changes the owner of the given files to the database's owner. Skips files that do not exist. */
 export type GiveToOwner = (...paths: readonly string[]) => void;
 
 export function ownerOf(databasePath: string): GiveToOwner {

@@ -1,11 +1,11 @@
-/** The state that a database file holds, opened by the server's own code and never written back. */
+/** Loads the state in a database file with the server's own code. Nothing is written back. */
 
 import type { Timers } from "@kvorum/base";
 import { EditedView, type FileSystem, fastCrc32c } from "@kvorum/storage";
 import { Store } from "@kvorum/store";
 import type { DatabaseFile } from "./database-file.ts";
 
-/** Only grants see it, and there are none. */
+/** Affects only lease grants, which never happen here. */
 const MIN_LEASE_TTL_SECONDS = 1;
 const NO_QUOTA = -1;
 
@@ -14,7 +14,10 @@ export interface DatabasePorts {
   readonly timers: Timers;
 }
 
-/** @throws CorruptionError. Takes memory for each key, not for its values. */
+/**
+ * Loads the store. Memory use grows with the number of keys, not with the size of their values.
+ * @throws CorruptionError
+ */
 export function loadState({ view, sizeBytes }: DatabaseFile): Store {
   return Store.open({
     backend: new EditedView(view, { sizeBytes }),

@@ -1,7 +1,7 @@
 /**
- * The database in a stopped member's data directory, locked against members of its kind, and changed
- * as that kind needs: a store of ours in one transaction, a Go member's file by a copy that takes
- * its place when it is complete and durable.
+ * The database in a stopped member's data directory. It is locked the same way that the member
+ * would lock it. A Kvorum store is modified in one transaction. A Go member's file is modified by
+ * writing a copy, which replaces the original once it is complete and durable.
  */
 
 import { randomBytes } from "node:crypto";
@@ -35,12 +35,12 @@ export interface Sizes {
 export interface MemberDatabase {
   readonly path: string;
   readonly sizes: Sizes;
-  /** What it holds, with changes that `save` makes durable. */
+  /** The database contents. Changes become durable on `save`. */
   readonly content: Pick<Backend, "get" | "put" | "delete">;
   save(): Promise<void>;
   /**
-   * Gives unused space back.
-   * @param onProgress - hears of the bytes that were copied, where that takes long
+   * Reclaims unused space.
+   * @param onProgress - receives the number of bytes copied, if copying is slow.
    */
   defragment(onProgress: (doneBytes: number) => void): Promise<Sizes>;
   close(): Promise<void>;
@@ -54,7 +54,9 @@ interface Ports {
 const RETRY_MS = 50;
 const NANOSECONDS_PER_MS = 1_000_000n;
 
-/** The path of the database, whether it is there or not: then it is where Go members have it. */
+/**
+ * Returns the path of the Kvorum store if it exists, and otherwise the path that Go members use.
+ */
 export function databasePath(fileSystem: FileSystem, dataDirectory: string): string {
   const snapDirectory = join(dataDirectory, "member", "snap");
   const own = join(snapDirectory, LMDB_FILE);
@@ -66,7 +68,7 @@ export function walDirectoryOf({ flags }: CommandCall): string {
   return flags.string("wal-dir") || join(flags.string("data-dir"), "member", "wal");
 }
 
-/** @throws CommandError with exit code 2 where a member keeps it locked for --timeout. */
+/** @throws CommandError with exit code 2 if a member still holds the lock after --timeout. */
 export async function openMemberDatabase(
   call: CommandCall,
   path: string,
@@ -118,7 +120,7 @@ async function openOwn(call: CommandCall, path: string, ports: Ports): Promise<M
   };
 }
 
-/** The lock that members of ours hold as long as they run. */
+/** Acquires the lock that a Kvorum member holds while it runs. */
 async function lockMember(
   fileSystem: FileSystem,
   path: string,
@@ -178,7 +180,7 @@ async function openForeign(call: CommandCall, path: string, ports: Ports): Promi
   };
   try {
     for (const _slice of database.check()) {
-      // Nobody else waits for this thread.
+      // No need to yield: nothing else runs on this thread.
     }
     requireCurrent(lock, path);
     removeLeftovers(fileSystem, path);
@@ -231,7 +233,7 @@ async function replaceWith(
   return sizeBytes;
 }
 
-/** Members hold the last segment of their log locked as long as they run. */
+/** A running member holds a lock on its last WAL segment. */
 function isLogLocked(fileSystem: FileSystem, directory: string): boolean {
   if (fileSystem.status(directory)?.kind !== "directory") return false;
   const segments = fileSystem.list(directory).filter((name) => name.endsWith(".wal"));
@@ -253,7 +255,7 @@ function requireCurrent(lock: FileLock, path: string): void {
   if (!lock.isCurrent()) throw lockedError(path);
 }
 
-/** Copies that an interrupted run did not finish. */
+/** Removes partial copies left by an interrupted run. */
 function removeLeftovers(fileSystem: FileSystem, path: string): void {
   const directory = join(path, "..");
   for (const name of fileSystem.list(directory)) {

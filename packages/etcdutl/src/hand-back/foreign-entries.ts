@@ -1,6 +1,6 @@
 /**
- * Entries that stand in the log, are not applied yet, and would end a member of the target release:
- * they are applied to the copy of the store, so that the log that is written begins behind them.
+ * Handles unapplied log entries that would crash a member of the target release. They are applied
+ * to the copy of the store, so that the output log starts after them.
  */
 
 import { assert } from "@kvorum/base";
@@ -10,8 +10,8 @@ import { HandBackError } from "./hand-back-error.ts";
 import type { Release } from "./release.ts";
 
 /**
- * Applies the entries up to the last one that the release cannot apply itself.
- * @throws HandBackError where nobody can tell whether that one is committed.
+ * Applies all entries up to and including the last one that the release cannot apply itself.
+ * @throws HandBackError if that entry is not known to be committed.
  */
 export function applyForeign(task: {
   store: Store;
@@ -31,7 +31,7 @@ export function applyForeign(task: {
   if (position < 0) return;
   const last = entries[position]!.Index;
   const { voters } = store.confState ?? { voters: [] };
-  // Alone, a member commits everything that it finds in its log.
+  // A sole voter commits every entry in its log.
   const isAlone = voters.length === 1 && voters[0] === memberId;
   const commit = isAlone ? last : Math.max(hardState?.commit ?? 0, store.appliedIndex);
   if (last > commit) {

@@ -1,4 +1,4 @@
-/** Why it cannot be done; the text is for the user. */
+/** The data cannot be handed back. The message is meant for the user. */
 export class HandBackError extends Error {
   override readonly name = "HandBackError";
 }

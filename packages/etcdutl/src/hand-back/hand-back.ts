@@ -1,14 +1,14 @@
 /**
- * Writes what a stopped member holds as a data directory that a Go etcd starts on, as the same
+ * Converts a stopped member's data into a data directory from which Go etcd can start as the same
  * member of the same cluster:
  *
  *   member/snap/db       the store in bbolt format
  *   member/snap/*.snap   membership and configuration at its applied index
- *   member/wal/          metadata, hard state, the snapshot's record, and the entries behind it
+ *   member/wal/          metadata, hard state, the snapshot record, and the entries after it
  *
- * The source is locked and read, never written: the store is copied first, since its engine writes
- * to what it opens. Entries that the release cannot apply are applied here, into the copy. The
- * output is built under another name and renamed when it is complete and durable.
+ * The source is locked and never written. The store is copied first, because LMDB writes to any
+ * file it opens. Entries that the target release cannot apply are applied to the copy. The output
+ * is built under a temporary name and renamed once it is complete and durable.
  *
  * docs/spec/disk-format.md 8.
  */
@@ -49,32 +49,36 @@ export interface HandBackOptions {
   readonly fileSystem: FileSystem;
   readonly timers: Timers;
   readonly dataDirectory: string;
-  /** Null: inside the data directory. */
+  /** If null, the WAL is inside the data directory. */
   readonly walDirectory: string | null;
   readonly outputDirectory: string;
-  /** Null: inside the output directory. */
+  /** If null, the WAL is written inside the output directory. */
   readonly outputWalDirectory: string | null;
-  /** Null: the release of the cluster version. */
+  /** If null, the release is derived from the cluster version. */
   readonly release: Release | null;
-  /** Whose data it is from now on; by default the member's own. */
+  /** The IDs to write to the output. Defaults to the source member's IDs. */
   readonly identity?: { readonly memberId: bigint; readonly clusterId: bigint };
-  /** The member may run. Only for a new identity: two must not be one member. */
+  /**
+   * Allows the source member to be running. Requires `identity`, because two members must not share
+   * an ID.
+   */
   readonly mayRun?: boolean;
-  /** False: keys, leases and accounts of the v3 API are left out. */
+  /** If false, v3 keys, leases and auth data are omitted. */
   readonly hasV3Keys?: boolean;
   readonly log: (message: string, fields: LogFields) => void;
 }
 
 const BUILDING_SUFFIX = ".hand-back.tmp";
-/** Only replays see it: leases that were granted keep what is stored. */
+/** Affects only replayed grants. Existing leases keep their stored TTL. */
 const MIN_LEASE_TTL_SECONDS = 2;
 const NO_QUOTA = -1;
-/** Until the member is told another one: as in a cluster that is forced to be new. */
+/** The peer URL until the member is given another, as with --force-new-cluster. */
 const ALONE_PEER_URL = "http://localhost:2380";
 
 /**
- * @throws HandBackError; StorageError and CorruptionError naming the file. The output is absent
- * then, but for an unfinished directory whose name ends in `.tmp`, which a next run removes.
+ * On failure no output is left, except possibly a partial directory with the suffix `.tmp`, which
+ * the next run removes.
+ * @throws HandBackError, or a StorageError or CorruptionError that names the file.
  */
 export async function handBack(options: HandBackOptions): Promise<void> {
   const { fileSystem, outputDirectory, log } = options;
@@ -132,14 +136,14 @@ function openSource(options: HandBackOptions): Source | Promise<Source> {
 
 // State ------------------------------------------------------------------------------------------
 
-/** What was written of the store, and what the log has to continue it with. */
+/** Describes the exported store and the data that the WAL must add to it. */
 interface WrittenState {
   readonly release: Release;
-  /** Index 0: nothing was ever applied, and the log says it all. */
+  /** Index 0 means that nothing was ever applied and the log holds the entire state. */
   readonly marker: SnapshotMarker;
   readonly confState: StoredConfState;
   readonly hardState: raftpb.HardState | null;
-  /** Entries behind the marker. */
+  /** Entries after the marker. */
   readonly tail: readonly raftpb.Entry[];
   readonly revision: number;
   readonly hash: number;
@@ -188,7 +192,7 @@ async function writeState(
     const confState = store.confState ?? { voters: [], learners: [] };
     await flush(backend);
     if (!release.storesTerm) {
-      // Later releases would take these for their own when the cluster is upgraded again.
+      // After another upgrade, a later release would mistake these stale values for current ones.
       backend.delete("meta", utf8ToBytes("term"));
       backend.delete("meta", utf8ToBytes("confState"));
       await flush(backend);
@@ -229,7 +233,7 @@ async function writeState(
   }
 }
 
-/** Nobody of the old cluster belongs to the new one. */
+/** Replaces the membership with a single new member. */
 function standAlone(store: Store, id: bigint): void {
   const { clusterVersion } = store.members;
   const peerUrls = [ALONE_PEER_URL];
@@ -238,7 +242,7 @@ function standAlone(store: Store, id: bigint): void {
   store.setConfState({ voters: [id], learners: [] });
 }
 
-/** Reads what was written, as a Go member will. */
+/** Verifies the exported file by reading it back as a Go member will. */
 async function checkExport(
   ports: { fileSystem: FileSystem; timers: Timers },
   written: { view: Pick<LmdbBackend, "scan">; path: string },
@@ -278,7 +282,7 @@ function writeLog(
     };
     const commit = Math.max(promised.commit, marker.index);
     if (marker.index > 0) {
-      // In this order: a start ignores a snapshot above the commit index that it has read.
+      // Order matters: at startup, a snapshot above the commit index read so far is ignored.
       const term = Math.max(promised.term, marker.term);
       wal.append({ entries: [], hardState: { ...promised, term, commit: marker.index } });
       wal.saveSnapshot({ ...marker, confState: raftConfState(state.confState) });

@@ -1,4 +1,4 @@
-/** Makes a store one that an older release starts on, as far as its versions decide that. */
+/** Lowers the versions recorded in a store so that an older release can start from it. */
 
 import { utf8ToBytes } from "@kvorum/base";
 import type { Backend, Members } from "@kvorum/store";
@@ -7,7 +7,7 @@ import type { Release } from "./release.ts";
 
 const STORAGE_VERSION = utf8ToBytes("storageVersion");
 
-/** A member ends itself where the cluster, or the storage, is of a later release. */
+/** A member exits if the cluster version or storage version is newer than its own release. */
 export function lowerVersions(
   backend: Pick<Backend, "get" | "put" | "delete">,
   members: Members,

@@ -1,7 +1,6 @@
 /**
- * What the etcd releases understand that a directory can be written for: which log entries they can
- * apply, and which records of the database they know. docs/spec/disk-format.md 8;
- * docs/spec/apply.md 2 and 3.
+ * Capabilities of the supported target releases: which log entries each can apply and which
+ * database records it knows. docs/spec/disk-format.md 8; docs/spec/apply.md 2 and 3.
  */
 
 import { AssertionError, isNewerVersion, parseVersion } from "@kvorum/base";
@@ -11,9 +10,9 @@ import { decodeV2Request, EntryParser, RequestField } from "@kvorum/store";
 const MAJOR = 3;
 const OLDEST_MINOR = 4;
 const NEWEST_MINOR = 7;
-/** Of a release before 3.5, for a whole record of the log. */
+/** Maximum size of a whole WAL record before 3.5. */
 const OLD_RECORD_BYTES = 10 * 1024 * 1024 - 8;
-/** What a record has beside the entry's data, at most. */
+/** Upper bound on the size of a WAL record, excluding the entry's data. */
 const RECORD_OVERHEAD_BYTES = 64;
 
 const AUTH_STATUS = 1013;
@@ -28,13 +27,16 @@ export class Release {
     this.minor = minor;
   }
 
-  /** From `X.Y`; null where the text is no such thing, or a release that is not written for. */
+  /** Parses `X.Y`. Returns null if the string is malformed or the release is not supported. */
   static parse(text: string): Release | null {
     const match = /^(\d+)\.(\d+)$/.exec(text);
     return match === null ? null : Release.#of(Number(match[1]), Number(match[2]));
   }
 
-  /** The release that a cluster version `X.Y.Z` names; the oldest one where none is decided. */
+  /**
+   * Returns the release for cluster version `X.Y.Z`, or the oldest release if the version is
+   * undecided.
+   */
   static ofClusterVersion(version: string | null): Release | null {
     if (version === null) return new Release(OLDEST_MINOR);
     const parsed = parseVersion(version);
@@ -51,22 +53,24 @@ export class Release {
     return `${MAJOR}.${this.minor}`;
   }
 
-  /** As cluster and storage version. */
+  /** `X.Y.0`, the format of cluster and storage versions. */
   get version(): string {
     return `${this.text}.0`;
   }
 
-  /** Whether a version is of a later release than this. */
+  /** Whether this release is older than `version`. */
   isBelow(version: string): boolean {
     return isNewerVersion(version, this.version);
   }
 
-  /** Keeps `meta/term` and `meta/confState`. */
+  /** Whether the release stores `meta/term` and `meta/confState`. */
   get storesTerm(): boolean {
     return this.minor >= 5;
   }
 
-  /** Has the v2 API, and refuses to start with its data otherwise. */
+  /**
+   * Whether the release has the v2 API. Releases without it fail to start if v2 data is present.
+   */
   get servesV2(): boolean {
     return this.minor <= 5;
   }
@@ -79,7 +83,7 @@ export class Release {
     return this.minor >= 6;
   }
 
-  /** Why the release cannot apply this entry, or null. */
+  /** Returns the reason why the release cannot apply this entry, or null if it can. */
   refusal(entry: raftpb.Entry): string | null {
     const { Data: data } = entry;
     if (data !== null && this.minor < 5 && data.length + RECORD_OVERHEAD_BYTES > OLD_RECORD_BYTES) {

@@ -1,6 +1,6 @@
 /**
- * The data of a member that runs, as it has committed them: everything that it had acknowledged
- * before this was asked for, and perhaps some of what came since. Nothing of it is locked or written.
+ * Reads the committed data of a running member. This includes everything acknowledged before the
+ * call and possibly some later writes. The member's files are neither locked nor written.
  */
 
 import { join } from "node:path";
@@ -10,8 +10,8 @@ import type { Source } from "./source.ts";
 
 const POLL_MS = 20;
 /**
- * For the store to reach the end of the log. What it has not taken by then is not committed: the
- * member has lost its cluster.
+ * How long to wait for the store to apply the whole log. Entries still unapplied by then are
+ * uncommitted, because the member has lost contact with its cluster.
  */
 const LONGEST_WAIT_MS = 10_000;
 
@@ -21,7 +21,7 @@ export async function openRunningSource(options: {
   readonly timers: Timers;
   readonly dataDirectory: string;
   readonly walDirectory: string | null;
-  /** Whose data it becomes. */
+  /** The member ID to assign to the copy. */
   readonly memberId: bigint;
 }): Promise<Source> {
   const { fileSystem, timers, dataDirectory, memberId } = options;

@@ -1,6 +1,6 @@
 /**
- * What is handed back: the directory of a stopped member of ours, locked against members of either
- * kind and only read. running-source.ts has those of running members.
+ * The input of a hand-back: the data directory of a stopped Kvorum member. It is locked against
+ * both Kvorum and Go members and is never written. See running-source.ts for running members.
  */
 
 import { join } from "node:path";
@@ -24,17 +24,17 @@ const COPY_CHUNK_BYTES = 1 << 20;
 export interface Source {
   readonly memberId: bigint;
   readonly metadata: Uint8Array;
-  /** Writes its store as a new file; not synced. */
+  /** Copies the store to a new file, without syncing it. */
   readonly copyStore: (to: string) => Promise<void>;
-  /** The log behind what the copy has applied. */
+  /** Reads the log entries after the copy's applied index. */
   readonly readTail: (appliedIndex: number) => Pick<LogContents, "entries" | "hardState">;
   readonly release: () => Promise<void> | void;
 }
 
-/** Of a directory on which a member runs. */
+/** A member is running on the data directory. */
 export class RunningMemberError extends HandBackError {}
 
-/** @throws HandBackError when a member runs, or there is nothing to hand back. */
+/** @throws HandBackError if a member is running or there is nothing to hand back. */
 export function lockSource(options: {
   readonly fileSystem: FileSystem;
   readonly dataDirectory: string;
@@ -79,7 +79,7 @@ export function lockSource(options: {
   }
 }
 
-/** Null where no member of ours ever locked it. */
+/** Acquires the member lock. Returns null if no Kvorum member has ever created the lock file. */
 function takeLock(fileSystem: FileSystem, path: string): OpenFile | null {
   if (fileSystem.status(path) === null) return null;
   const file = fileSystem.open(path, "write");
@@ -88,7 +88,7 @@ function takeLock(fileSystem: FileSystem, path: string): OpenFile | null {
   throw new RunningMemberError(`a member is running on the data directory (${path} is locked)`);
 }
 
-/** @throws HandBackError where store and log do not fit. */
+/** @throws HandBackError if the store and the log are inconsistent. */
 function readTail(
   log: LockedLog,
   appliedIndex: number,
@@ -110,7 +110,7 @@ function readTail(
   return { entries: entries.filter(({ Index }) => Index > appliedIndex), hardState };
 }
 
-/** In chunks; not synced. */
+/** Copies a file in chunks, without syncing it. */
 async function copyFile(
   fileSystem: FileSystem,
   paths: { from: string; to: string },

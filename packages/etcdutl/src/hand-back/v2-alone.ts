@@ -1,4 +1,4 @@
-/** A store as it would be if nobody had ever used the v3 API. */
+/** A view of a store as if the v3 API had never been used. */
 
 import { bytesToUtf8 } from "@kvorum/base";
 import type { BackendView, BucketName } from "@kvorum/storage";
@@ -6,7 +6,7 @@ import type { BackendView, BucketName } from "@kvorum/storage";
 const v3Buckets: ReadonlySet<BucketName> = new Set([
   ...(["alarm", "auth", "authRoles", "authUsers", "key", "lease"] as const),
 ]);
-/** How far the history of its keys was compacted. */
+/** Records in the `meta` bucket that hold the v3 compaction revisions. */
 const v3Records: ReadonlySet<string> = new Set(["scheduledCompactRev", "finishedCompactRev"]);
 
 export function withoutV3Keys(view: Pick<BackendView, "scan">): Pick<BackendView, "scan"> {

@@ -1,7 +1,8 @@
 /**
- * Log entries as Go members may have them: a checkpoint says what remained of a lease, and with
- * etcd's default flags they do not take it back when the lease is renewed. So it says 0, that all of
- * it remains, as it does in the database (storage/src/exchange/exported-view.ts).
+ * Rewrites lease checkpoint entries for Go members. A checkpoint records a lease's remaining TTL,
+ * and with etcd's default flags Go members do not clear it when the lease is renewed. The remaining
+ * TTL is therefore set to 0, meaning the full TTL, as it is in the exported database
+ * (storage/src/exchange/exported-view.ts).
  */
 
 import { etcdserverpb, raftpb } from "@kvorum/proto";

@@ -1,6 +1,6 @@
 /**
- * The version of a database's schema, and the way to another one, a minor version at a time. What
- * differs between 3.5 and 3.7 is the record of the version alone. docs/spec/etcdutl.md 6.
+ * Detects a database's schema version and migrates it one minor version at a time. Schemas 3.5 to
+ * 3.7 differ only in the version record. docs/spec/etcdutl.md 6.
  */
 
 import {
@@ -17,11 +17,11 @@ import { Release } from "../hand-back/release.ts";
 
 export const OLDEST_SCHEMA: MinorVersion = { major: 3, minor: 5 };
 const NEWEST_SCHEMA: MinorVersion = { major: 3, minor: 7 };
-/** From here on databases name their version. */
+/** The first schema that stores its version in the database. */
 const FIRST_NAMED_SCHEMA: MinorVersion = { major: 3, minor: 6 };
 const STORAGE_VERSION = utf8ToBytes("storageVersion");
 
-/** What keeps a database from being migrated; the texts are etcd's. */
+/** The database cannot be migrated. The messages match etcd's. */
 export class MigrationError extends Error {
   override readonly name = "MigrationError";
 }
@@ -29,8 +29,8 @@ export class MigrationError extends Error {
 type Content = Pick<Backend, "get" | "put" | "delete">;
 
 /**
- * An unreadable record of the version counts as none, as in etcd.
- * @throws MigrationError where the database does not say.
+ * Detects the schema version. As in etcd, an unparsable version record is treated as missing.
+ * @throws MigrationError if the version cannot be detected.
  */
 export function schemaVersion(content: Content): MinorVersion {
   const stored = content.get("meta", STORAGE_VERSION);
@@ -47,7 +47,10 @@ export function schemaVersion(content: Content): MinorVersion {
   return OLDEST_SCHEMA;
 }
 
-/** The versions to go through, the last one being the target. @throws MigrationError */
+/**
+ * Returns the versions to step through, ending with the target.
+ * @throws MigrationError
+ */
 export function planMigration(
   current: MinorVersion,
   target: MinorVersion,
@@ -69,13 +72,13 @@ export function planMigration(
   return steps;
 }
 
-/** @throws MigrationError where the log holds entries that the target cannot apply. */
+/** @throws MigrationError if the log has entries that the target cannot apply. */
 export function checkLog(entries: readonly raftpb.Entry[], targetMinor: number): void {
   const target = Release.parse(`3.${targetMinor}`)!;
   let needed = targetMinor;
   for (const entry of entries) {
     if (target.refusal(entry) === null) continue;
-    // What no later release applies either is no newer entry.
+    // An entry that no later release can apply either is not considered newer.
     for (let minor = targetMinor + 1; minor <= NEWEST_SCHEMA.minor; minor++) {
       if (Release.parse(`3.${minor}`)!.refusal(entry) !== null) continue;
       needed = Math.max(needed, minor);
@@ -89,7 +92,7 @@ export function checkLog(entries: readonly raftpb.Entry[], targetMinor: number):
   );
 }
 
-/** Databases of 3.5 have no record of their version. */
+/** Writes the version record, or deletes it for 3.5, which has none. */
 export function setSchemaVersion(content: Content, version: MinorVersion): void {
   if (isNamed(version)) content.put("meta", STORAGE_VERSION, utf8ToBytes(formatVersion(version)));
   else content.delete("meta", STORAGE_VERSION);

@@ -1,6 +1,6 @@
 /**
- * The cluster that restored members form: everything about it follows from the flags, so that
- * members which are restored apart, from one file and with the same flags, find each other.
+ * The cluster that restored members form. It is derived entirely from the flags, so members
+ * restored separately from the same file with the same flags join the same cluster.
  * docs/spec/apply.md 8.
  */
 
@@ -26,13 +26,13 @@ export interface ClusterFlags {
 
 export interface NewCluster {
   readonly clusterId: bigint;
-  /** Of the member that is restored. */
+  /** ID of the member being restored. */
   readonly memberId: bigint;
-  /** By ascending id. */
+  /** Sorted by ascending ID. */
   readonly members: readonly Member[];
 }
 
-/** @throws UrlError, RestoreError in etcd's words. */
+/** @throws UrlError or RestoreError, with etcd's error message. */
 export async function newCluster(flags: ClusterFlags): Promise<NewCluster> {
   const cluster = parseInitialCluster(flags.initialCluster);
   const peerUrls = parseMemberUrls(flags.peerUrls).map(splitUrl);

@@ -1,4 +1,4 @@
-/** A restore that cannot be done as it was asked for. */
+/** The restore cannot be performed as requested. */
 export class RestoreError extends Error {
   override readonly name = "RestoreError";
 }

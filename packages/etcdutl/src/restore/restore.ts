@@ -1,13 +1,13 @@
 /**
- * Makes the data directory of a member of a new cluster from a saved database:
+ * Creates the data directory for a member of a new cluster from a saved database:
  *
  *   member/snap/db       the keys, leases, users and alarms of the file, with the new membership
  *   member/snap/*.snap   the same membership, for releases that read it there
- *   member/wal/          one configuration entry for each member, committed, and the snapshot's record
+ *   member/wal/          one committed configuration entry per member, and the snapshot record
  *
- * Our members take such a directory over when they start on it, and Go members have it as their
- * own. It is built as `member.tmp` in the data directory, which may be the root of a mounted disk,
- * and renamed when it is complete and durable.
+ * Kvorum members import this directory at startup, and Go members use it directly. It is built as
+ * `member.tmp` inside the data directory, which may be a mount point, and renamed once it is
+ * complete and durable.
  *
  * docs/spec/etcdutl.md 3.
  */
@@ -46,28 +46,31 @@ export interface RestoreOptions {
   readonly fileSystem: FileSystem;
   readonly timers: Timers;
   readonly dataDirectory: string;
-  /** Null: inside the data directory. */
+  /** If null, the WAL is written inside the data directory. */
   readonly walDirectory: string | null;
   readonly cluster: NewCluster;
-  /** How far the last revision is raised; older ones are then compacted. 0: not at all. */
+  /**
+   * Amount to add to the latest revision. Older revisions are then marked compacted. 0 disables
+   * this.
+   */
   readonly bumpRevision: number;
-  /** The release of Go etcd that is to start on it, where that is older than the file. */
+  /** The Go etcd release to write for, if it is older than the release that wrote the file. */
   readonly release: Release | null;
   readonly log: (message: string, fields: LogFields) => void;
-  /** Bytes of the values that were copied. */
+  /** Receives the number of bytes copied so far. */
   readonly onProgress: (doneBytes: number) => void;
 }
 
-/** Of a log with a place of its own. */
+/** Suffix of the temporary directory for a WAL outside the data directory. */
 const BUILDING_LOG_SUFFIX = ".restore.tmp";
-/** What a new file system has in its root. */
+/** Entries in the root of a freshly created file system. */
 const NO_DATA: ReadonlySet<string> = new Set(["lost+found"]);
 const TERM = 1;
-/** The size that Go members give their segments. */
+/** The WAL segment size of Go members. */
 const SEGMENT_BYTES = 64_000_000;
 const SCHEDULED_COMPACTION = utf8ToBytes("scheduledCompactRev");
 
-/** @throws RestoreError in etcd's words where there is something in the place already. */
+/** @throws RestoreError with etcd's error message if a target directory is not empty. */
 export function checkTargets(
   options: Pick<RestoreOptions, "fileSystem" | "dataDirectory" | "walDirectory">,
 ): void {
@@ -88,8 +91,8 @@ export function checkTargets(
 }
 
 /**
- * Leaves the mark of a restore that ended at the checksum of its file: the next one refuses the
- * directory, as etcdutl does, whose unfinished copy is then in it.
+ * Marks the data directory after a failed checksum verification, so that the next restore rejects
+ * it. This matches Go etcdutl, which leaves its partial copy there.
  */
 export function leaveMark({
   fileSystem,
@@ -98,7 +101,7 @@ export function leaveMark({
   fileSystem.makeDirectory(join(dataDirectory, RESTORED_PART));
 }
 
-/** @throws CorruptionError, StorageError. What was begun is removed then. */
+/** @throws CorruptionError or StorageError, after removing any partial output. */
 export async function restore(database: DatabaseFile, options: RestoreOptions): Promise<void> {
   const { fileSystem, cluster } = options;
   const dataDirectory = resolve(options.dataDirectory);
@@ -171,7 +174,7 @@ function changeMembership(edited: EditedView, { cluster, log }: RestoreOptions):
   }
 }
 
-/** An empty record takes the new revision, and all before it counts as compacted. */
+/** Writes an empty record at the new revision and marks all earlier revisions as compacted. */
 function bumpRevision(edited: EditedView, { bumpRevision: amount, log }: RestoreOptions): void {
   const latest = lastRevision(edited);
   const revision = latest + amount;

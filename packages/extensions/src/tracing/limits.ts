@@ -1,19 +1,25 @@
-/** The limits of tracing: unit, reason, and what happens at each. */
+/** Tracing limits, each with its unit, rationale and behavior when reached. */
 
-/** Finished spans that wait for the collector; beyond, the oldest batch is dropped and counted. */
+/**
+ * Maximum finished spans queued for the collector. Beyond it, the oldest batch is dropped and
+ * counted.
+ */
 export const MAX_QUEUED_SPANS = 2048;
 
-/** Spans of one message to the collector; as many that wait are sent at once. */
+/** Maximum spans per export request. A full batch is sent immediately. */
 export const BATCH_SPANS = 512;
 
-/** Milliseconds that a span waits for others. */
+/** How long a span waits for its batch to fill, in milliseconds. */
 export const BATCH_INTERVAL_MS = 5000;
 
-/** Milliseconds to reach the collector, and for its answer; then the batch is tried again. */
+/**
+ * Timeout for connecting to the collector and for its response, in milliseconds. The batch is then
+ * retried.
+ */
 export const EXPORT_TIMEOUT_MS = 10_000;
 
-/** Between two attempts while the collector is away: doubled up to this, in milliseconds. */
+/** Cap on the exponential backoff while the collector is unavailable, in milliseconds. */
 export const MAX_RETRY_PAUSE_MS = 60_000;
 
-/** Milliseconds that the end of the server waits for the last spans to be taken. */
+/** How long server shutdown waits for the last spans to be exported, in milliseconds. */
 export const LAST_EXPORT_TIMEOUT_MS = 1000;

@@ -1,4 +1,7 @@
-/** An OpenTelemetry collector that speaks OTLP over gRPC, without TLS as etcd's exporter has it. */
+/**
+ * Client for an OpenTelemetry collector, using OTLP over gRPC. Like etcd's exporter, it does not
+ * use TLS.
+ */
 
 import type { LookupFunction } from "node:net";
 import type { Clock, Timers } from "@kvorum/base";
@@ -8,7 +11,7 @@ import { decodeExportResponse, EXPORT_PATH, encodeExportRequest } from "./otlp.t
 import type { Collector, Delivery } from "./span-exporter.ts";
 import type { FinishedSpan } from "./tracer.ts";
 
-/** Statuses after which the protocol wants the same spans again. */
+/** Statuses that OTLP defines as retryable. */
 const WORTH_REPEATING: ReadonlySet<number> = new Set([
   ...[GrpcStatus.Canceled, GrpcStatus.DeadlineExceeded, GrpcStatus.Aborted],
   ...[GrpcStatus.OutOfRange, GrpcStatus.Unavailable, GrpcStatus.DataLoss],
@@ -21,14 +24,14 @@ export interface OtlpCollectorOptions {
   readonly lookup: LookupFunction;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** As `encodeResource` has it. */
+  /** The result of `encodeResource`. */
   readonly resource: Uint8Array;
   readonly scope: string;
 }
 
 export class OtlpCollector implements Collector {
   readonly #options: OtlpCollectorOptions;
-  /** What is on its way ends with it. */
+  /** Aborts in-flight operations on close. */
   readonly #closing = new AbortController();
   #channel: GrpcChannel | null = null;
 

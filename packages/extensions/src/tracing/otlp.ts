@@ -1,7 +1,7 @@
 /**
- * Spans in the OpenTelemetry protocol (OTLP): the request and the answer of
- * `opentelemetry.proto.collector.trace.v1.TraceService/Export`. Numbers in comments are those of the
- * fields; none that is used here is above 15, so that every tag is one byte.
+ * OpenTelemetry protocol (OTLP) encoding for the request and response of
+ * `opentelemetry.proto.collector.trace.v1.TraceService/Export`. Numbers in comments are field
+ * numbers. None used here exceeds 15, so every tag is one byte.
  */
 
 import { concatBytes } from "@kvorum/base";
@@ -13,12 +13,12 @@ export const EXPORT_PATH = "/opentelemetry.proto.collector.trace.v1.TraceService
 const SPAN_KINDS = { internal: 1, server: 2 } as const;
 const STATUS_ERROR = 2;
 
-/** Who sends the spans: encoded once. */
+/** Encodes the resource that identifies the sender of the spans. This is done once. */
 export function encodeResource(attributes: FinishedSpan["attributes"]): Uint8Array {
   return message(...attributes.map((attribute) => bytes(1, keyValue(...attribute))));
 }
 
-/** @param resource - of encodeResource */
+/** @param resource - the result of encodeResource */
 export function encodeExportRequest(
   resource: Uint8Array,
   scope: string,
@@ -31,7 +31,7 @@ export function encodeExportRequest(
   return bytes(1, message(bytes(1, resource), bytes(2, scopeSpans))); // resource_spans
 }
 
-/** What the collector did not take of a request that it accepted, and why. */
+/** Decodes how many spans of an accepted request the collector rejected, and why. */
 export function decodeExportResponse(answer: Uint8Array): { rejected: number; reason: string } {
   const result = { rejected: 0, reason: "" };
   const reader = new Reader(answer);
@@ -88,7 +88,7 @@ function bytes(field: number, value: Uint8Array): Uint8Array {
   return concatBytes([varint(field, value.length, 2), value]);
 }
 
-/** A tag and a number from 0 up to 2^53; of another wire type: its length. */
+/** Encodes a tag and a number from 0 up to 2^53. For other wire types, the number is the length. */
 function varint(field: number, value: number, wireType = 0): Uint8Array {
   const encoded = [(field << 3) | wireType];
   let rest = value;
@@ -97,7 +97,7 @@ function varint(field: number, value: number, wireType = 0): Uint8Array {
   return Uint8Array.from(encoded);
 }
 
-/** Nanoseconds since 1970, as fixed64. */
+/** Encodes a time as fixed64 nanoseconds since the Unix epoch. */
 function time(field: number, ms: number): Uint8Array {
   const encoded = Buffer.alloc(9, (field << 3) | 1);
   encoded.writeBigUInt64LE(BigInt(Math.round(ms * 1000)) * 1000n, 1);

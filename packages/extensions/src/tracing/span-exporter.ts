@@ -1,7 +1,7 @@
 /**
- * Brings finished spans to the collector: in batches, one at a time, from a queue with a bound. A
- * collector that is away or slow costs spans and nothing else: they are counted, and the log says
- * when it begins and when it is over.
+ * Exports finished spans to the collector from a bounded queue, one batch at a time. An unavailable
+ * or slow collector only causes spans to be dropped. Drops are counted, and the start and end of an
+ * outage are logged.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -15,15 +15,15 @@ import {
 } from "./limits.ts";
 import type { FinishedSpan } from "./tracer.ts";
 
-/** What became of a batch that the collector answered. */
+/** The result of a batch that the collector responded to. */
 export interface Delivery {
-  /** Spans that it did not take, and will not take later either. */
+  /** The number of spans that the collector rejected permanently. */
   readonly rejected: number;
   readonly reason: string;
 }
 
 export interface Collector {
-  /** Rejects where it is worth trying again. */
+  /** Exports a batch. Rejects if the failure is retryable. */
   deliver(spans: readonly FinishedSpan[]): Promise<Delivery>;
   close(): Promise<void>;
 }
@@ -39,9 +39,9 @@ export class SpanExporter {
   readonly #options: SpanExporterOptions;
   #queue: FinishedSpan[] = [];
   #timer: TimerHandle | null = null;
-  /** The delivery that is on its way. */
+  /** The export in flight. */
   #sending: Promise<void> | null = null;
-  /** While the collector is away: how long the next attempt waits. */
+  /** The backoff before the next attempt while the collector is unavailable. */
   #retryPauseMs = 0;
   #isClosed = false;
 
@@ -59,7 +59,9 @@ export class SpanExporter {
     else if (this.#timer === null) this.#schedule(BATCH_INTERVAL_MS);
   }
 
-  /** Sends what there is, once and in a short time; drops the rest. */
+  /**
+   * Makes one attempt, with a short timeout, to flush the queue, then drops any remaining spans.
+   */
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -94,7 +96,7 @@ export class SpanExporter {
     while (this.#queue.length > 0 && this.#retryPauseMs === 0) await this.#send();
   }
 
-  /** One batch; it goes back into the queue where the collector did not answer. */
+  /** Sends one batch, and requeues it if the collector did not respond. */
   async #send(): Promise<void> {
     const { collector, dropped, logger } = this.#options;
     const batch = this.#queue.splice(0, BATCH_SPANS);

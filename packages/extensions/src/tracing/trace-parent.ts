@@ -1,7 +1,7 @@
-/** The `traceparent` header of W3C Trace Context: where in whose trace a call belongs. */
+/** The W3C Trace Context `traceparent` header, which identifies a call's trace and parent span. */
 
 export interface TraceParent {
-  /** 32 and 16 digits of lower-case hex. */
+  /** The trace and span IDs: 32 and 16 lower-case hex digits. */
   readonly traceId: string;
   readonly spanId: string;
   readonly isSampled: boolean;
@@ -11,12 +11,12 @@ const FORM = /^([0-9a-f]{2})-([0-9a-f]{32})-([0-9a-f]{16})-([0-9a-f]{2})(-.*)?$/
 const NO_ID = /^0+$/;
 const SAMPLED = 1;
 
-/** Null for none, and for one that has to be ignored. */
+/** Parses the header. Returns null if it is absent or must be ignored. */
 export function parseTraceParent(text: string | undefined): TraceParent | null {
   const match = text === undefined ? null : FORM.exec(text);
   if (match === null) return null;
   const [, version, traceId, spanId, flags, rest] = match as unknown as string[];
-  // Later versions may add fields; this one has none, and ff is none.
+  // Later versions may add fields, but version 00 has no extra ones. Version ff is invalid.
   if (version === "ff" || (version === "00" && rest !== undefined)) return null;
   if (NO_ID.test(traceId!) || NO_ID.test(spanId!)) return null;
   return {

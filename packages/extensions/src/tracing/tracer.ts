@@ -1,9 +1,9 @@
 /**
- * Spans of requests: which are sampled, when they began and ended. A finished span goes to the sink
- * and is not changed any more.
+ * Samples requests and records the start and end of their spans. A finished span is passed to the
+ * sink and never modified again.
  *
- * A call that comes with a trace is sampled where its caller's span is; of all others
- * `samplesPerMillion` are.
+ * A call that carries a trace context is sampled if its parent span is. Other calls are sampled at
+ * the rate `samplesPerMillion`.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -11,28 +11,30 @@ import { parseTraceParent } from "./trace-parent.ts";
 
 export type AttributeValue = string | number;
 
-/** As the collector gets it. */
+/** A span as it is exported to the collector. */
 export interface FinishedSpan {
-  /** 32 and 16 digits of hex; no parent: empty. */
+  /**
+   * The trace ID has 32 hex digits and span IDs have 16. `parentId` is empty if there is no parent.
+   */
   readonly traceId: string;
   readonly spanId: string;
   readonly parentId: string;
   readonly name: string;
   readonly kind: "server" | "internal";
-  /** Milliseconds since 1970, with fractions. */
+  /** Milliseconds since the Unix epoch, including fractions. */
   readonly startMs: number;
   readonly endMs: number;
   readonly attributes: readonly (readonly [name: string, value: AttributeValue])[];
-  /** Null: it succeeded. */
+  /** The error message, or null on success. */
   readonly error: string | null;
 }
 
 export interface TracerOptions {
   readonly clock: Clock;
   readonly samplesPerMillion: number;
-  /** That many random bytes in hex. */
+  /** Returns `bytes` random bytes in hex. */
   readonly randomHex: (bytes: number) => string;
-  /** From 0 up to 1. */
+  /** Returns a random number from 0 up to 1. */
   readonly random: () => number;
   readonly finished: (span: FinishedSpan) => void;
 }
@@ -46,7 +48,7 @@ export class Tracer {
     this.#options = options;
   }
 
-  /** The span of a call from outside; null where it is not sampled. */
+  /** Starts the span for an incoming call. Returns null if the call is not sampled. */
   begin(name: string, traceParent: string | undefined): ServerSpan | null {
     const { random, randomHex, samplesPerMillion } = this.#options;
     const parent = parseTraceParent(traceParent);
@@ -67,7 +69,7 @@ export class ServerSpan {
   readonly #parentId: string;
   readonly #spanId: string;
   readonly #startedMs: number;
-  /** From monotonic to wall time: the same for all spans below this one. */
+  /** The offset from monotonic to wall-clock time, shared by all child spans. */
   readonly #offsetMs: number;
   #isEnded = false;
 
@@ -89,7 +91,7 @@ export class ServerSpan {
     return this.#options.clock.monotonicMs();
   }
 
-  /** A part of it that is over. Times are monotonic. */
+  /** Records a finished child span. Times are monotonic. */
   addChild(name: string, startedMs: number, endedMs: number, error: string | null = null): void {
     this.#options.finished({
       traceId: this.#traceId,
@@ -97,7 +99,7 @@ export class ServerSpan {
       parentId: this.#spanId,
       kind: "internal",
       startMs: startedMs + this.#offsetMs,
-      // Nothing ends before it begins, wherever the times were taken.
+      // A span never ends before it starts, regardless of where the times were measured.
       endMs: Math.max(startedMs, endedMs) + this.#offsetMs,
       attributes: [],
       name,
@@ -105,7 +107,7 @@ export class ServerSpan {
     });
   }
 
-  /** Ends it; only the first call counts. */
+  /** Ends the span. Later calls have no effect. */
   end(attributes: FinishedSpan["attributes"], error: string | null): void {
     if (this.#isEnded) return;
     this.#isEnded = true;

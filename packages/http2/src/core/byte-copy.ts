@@ -1,29 +1,31 @@
 /**
- * Making and copying arrays. Inside this package all arrays are plain Uint8Arrays: a Buffer is one
- * too, but its `slice` is a view where a Uint8Array's is a copy, and callers must be able to rely
- * on the type that they see.
+ * Byte array allocation and copying. This package uses only plain Uint8Arrays. Buffer is a
+ * subclass, but its `slice` returns a view instead of a copy, and callers must be able to rely on
+ * the declared type.
  */
 
 import { copySharedBytes } from "@kvorum/base";
 
-/** An array of its own with arbitrary content, to be overwritten. */
+/** Allocates an uninitialized, unpooled array. The caller must overwrite its contents. */
 export function uninitialized(length: number): Uint8Array {
   return new Uint8Array(Buffer.allocUnsafeSlow(length).buffer);
 }
 
-/** The same bytes as a plain Uint8Array; no copy. */
+/** Returns the same bytes as a plain Uint8Array, without copying. */
 export function plainView(bytes: Uint8Array): Uint8Array {
   return bytes instanceof Buffer
     ? new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength)
     : bytes;
 }
 
-/** Up to here a loop is quicker than a call. */
+/** Up to this size, a byte loop is faster than calling `set`. */
 const SMALL_COPY_BYTES = 48;
-/** From here on it is worth a look whether threads share the memory. */
+/** Above this size, it is worth checking whether the source is shared memory. */
 const LARGE_COPY_BYTES = 1_024;
 
-/** Copies all of `source` to `target[offset...]` and returns the offset behind it. */
+/**
+ * Copies all of `source` to `target[offset...]` and returns the offset after the last byte written.
+ */
 export function copyBytes(source: Uint8Array, target: Uint8Array, offset: number): number {
   const length = source.length;
   if (length > LARGE_COPY_BYTES && source.buffer instanceof SharedArrayBuffer) {
@@ -40,8 +42,8 @@ const SLAB_BYTES = 8_192;
 const MAX_SLAB_COPY_BYTES = 1_024;
 
 /**
- * Copies small messages into shared slabs: an array of its own costs ten times as much. Each copy
- * keeps its slab alive, so at most 8 KiB for one that is kept.
+ * Copies small messages into shared slabs, because a dedicated array costs ten times as much. Each
+ * retained copy keeps its slab (8 KiB) alive.
  */
 export class SlabCopier {
   #slab: Uint8Array = new Uint8Array(0);

@@ -1,9 +1,10 @@
 /**
- * How many resets and pings a server takes from one client. Resetting a request costs the client
- * nothing and the server work, so resets have a budget, and streams that are mostly reset at once end
- * the connection. Calls with a deadline have a budget of their own: after a pause all of them may run out
- * of time at once. Pings are free while there is traffic; on a quiet connection they have a least
- * interval.
+ * Rate limits on the stream resets and pings that a server accepts from one client.
+ *
+ * A reset is free for the client but costs the server work, so resets are budgeted, and the
+ * connection is closed if most streams are reset right after opening. Calls with a deadline have a
+ * separate budget, because they may all expire together after a pause. Pings are unrestricted while
+ * there is traffic and have a minimum interval on a quiet connection.
  */
 
 import type { Http2Limits } from "./limits.ts";
@@ -37,14 +38,14 @@ export class ClientPatience {
     this.#pings = new TokenBucket({ burst: limits.pingBurst, perSecond: 1, nowMs });
   }
 
-  /** A stream ended, in whatever way. */
+  /** Records that a stream closed, for any reason. */
   onStreamClosed(): void {
     if (++this.#streamsInWindow < this.#limits.prematureResetStreams) return;
     this.#streamsInWindow = 0;
     this.#prematureInWindow = 0;
   }
 
-  /** The client reset a stream. Gives the limit that is passed with it. */
+  /** Records a stream reset by the client. Returns the limit that it exceeds, or null. */
   onReset(stream: Http2Stream, nowMs: number): "premature_resets" | "resets" | null {
     const ageTicks = tickAt(nowMs) - stream.openedTick;
     const isPremature = ageTicks < ticksOf(this.#limits.prematureResetMs);
@@ -55,12 +56,15 @@ export class ClientPatience {
     return isBeforeAnswer && !this.#resets.take(nowMs) ? "resets" : null;
   }
 
-  /** The client reset a call that had a deadline. False: too many. */
+  /** Records that the client reset a call that had a deadline. Returns false if over the limit. */
   onExpiry(nowMs: number): boolean {
     return this.#expiries.take(nowMs);
   }
 
-  /** A ping came; `framesSent` tells whether there was traffic since the last one. False: too many. */
+  /**
+   * Records a ping. `framesSent` is used to detect traffic since the previous ping. Returns false
+   * if over the limit.
+   */
   onPing(nowMs: number, framesSent: number, hasStreams: boolean): boolean {
     const limits = this.#limits;
     const sinceMs = nowMs - this.#lastPingMs;

@@ -1,22 +1,24 @@
 /**
- * One HTTP/2 connection (RFC 9113): its open streams, its output, its memory, its time, and its end.
- * A pure function of bytes and time to bytes and events: no socket, no clock of its own, no timer but
- * the ones of the wheel it is given.
+ * One HTTP/2 connection (RFC 9113): open streams, output, memory accounting, timeouts and shutdown.
+ * It is a pure state machine from bytes and time to bytes and events. It has no socket or clock,
+ * and uses only the timer wheel passed to it.
  *
- * The owner feeds `receive`, calls `resume` when asked, `tick` about once a second, takes
- * `takeOutput` when told that there is output, and reports `onWritten`. After `isEnded` it sends
- * what is left and closes the socket.
+ * The owner feeds `receive`, calls `resume` on request and `tick` about once a second, calls
+ * `takeOutput` when notified of output, and reports progress with `onWritten`. Once `isEnded` is
+ * true, it sends the remaining output and closes the socket.
  *
  * Invariants:
- * - Nothing is parsed after the end. Closed streams leave no entry; only the highest identifier is
- *   kept, and a bounded set of streams that we closed while the peer was still sending.
- * - A stream error by the peer on a call that was handed on ends the connection, so resets cannot be
- *   provoked to leave work behind. On other streams such errors are glitches.
- * - Every byte that is kept is charged to the connection's memory and to the budget of the server,
- *   but for output that the socket takes at once.
+ * - Nothing is parsed after the connection closes. Closed streams leave no entry. Only the highest
+ *   stream ID is kept, plus a bounded set of streams that we closed while the peer was still
+ *   sending.
+ * - A stream error caused by the peer on an already dispatched call closes the connection, so the
+ *   peer cannot provoke resets to leave work running. On other streams such errors count as
+ *   glitches.
+ * - Every retained byte is charged to the connection's memory account and the server's budget,
+ *   except for output that the socket accepts immediately.
  *
- * Deliberately not here: what client and server do differently (`ConnectionRole`), what the frames of
- * the peer do (frame-rules.ts), and what streams carry (`Http2Stream`).
+ * See `ConnectionRole` for client/server differences, frame-rules.ts for incoming frame handling,
+ * and `Http2Stream` for stream payloads.
  */
 
 import { plainView } from "./byte-copy.ts";
@@ -40,21 +42,26 @@ import { tickAt, ticksOf } from "./ticks.ts";
 import type { TimerWheel } from "./timer-wheel.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
-/** What a connection asks of its owner. All of it may be called from inside any other call. */
+/**
+ * Callbacks from a connection to its owner. Any of them may be called from within any other call.
+ */
 export interface ConnectionHost {
   /**
-   * There is output now. With the end of an answer in it, take it before the turn ends. Each is told
-   * once until the output is taken.
+   * Output is available. If it completes a response (`isAnswer`), take it before the current
+   * event-loop iteration ends. Each kind of notification fires once until the output is taken.
    */
   outputReady(isAnswer: boolean): void;
-  /** A turn's share was handled; call `resume` in a later turn. Called once until then. */
+  /**
+   * The input budget for this event-loop iteration is used up; call `resume` in a later one. Called
+   * only once until then.
+   */
   resumeSoon(): void;
   /** `wantsRead` may have changed. */
   readingChanged(): void;
-  /** The connection ended: send what is left, close the socket. Called once. */
+  /** The connection has closed: send the remaining output and close the socket. Called once. */
   ended(): void;
   limitReached(limit: LimitName): void;
-  /** The memory of all connections together is over its limit. */
+  /** The combined memory of all connections exceeds its limit. */
   memoryExceeded(): void;
 }
 
@@ -78,11 +85,11 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
   readonly credit: ReceiveCredit;
   nowMs: number;
   nowTick: number;
-  /** The server is about to end: requests that do not go on are given up soon. */
+  /** True while the server is shutting down. Stalled requests then time out sooner. */
   isLeaving = false;
-  /** Nothing is parsed or sent any more, but for what lies in the output. */
+  /** True once closed. Nothing more is parsed, and only already buffered output is sent. */
   isEnded = false;
-  /** Why it ended. */
+  /** Why the connection closed. */
   endCode: ErrorCode = ErrorCode.NO_ERROR;
   endReason = "";
   endIsPeerFault = false;
@@ -145,7 +152,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
 
   // ---- State for owners, roles and tests.
 
-  /** Everything that this connection keeps for its peer. */
+  /** Total bytes that this connection buffers for its peer. */
   get memoryBytes(): number {
     return (
       this.credit.inboundBytes +
@@ -156,22 +163,25 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     );
   }
 
-  /** Bytes that are not parsed yet, and a header block that goes on. */
+  /** Unparsed bytes plus any incomplete header block. */
   get #inputBytes(): number {
     return this.#reader.keptBytes + this.#rules.headerBlock.keptBytes;
   }
 
-  /** New streams have to be refused: this connection or the server keeps too much already. */
+  /**
+   * True if this connection or the server is over its memory limit, so new streams must be
+   * rejected.
+   */
   get isOverMemory(): boolean {
     return this.memoryBytes > this.limits.maxConnectionMemoryBytes || this.#memory.isBudgetExceeded;
   }
 
-  /** What is to be sent: the owner looks at its length only. */
+  /** Pending output. The owner only reads its length. */
   get output(): OutputBuffer {
     return this.writer.output;
   }
 
-  /** False: the owner should stop reading from the socket until `readingChanged`. */
+  /** If false, the owner should stop reading from the socket until `readingChanged` is called. */
   get wantsRead(): boolean {
     return (
       !this.isEnded &&
@@ -185,7 +195,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     return this.#reader.isPrefaceDone;
   }
 
-  /** The first SETTINGS came. */
+  /** Whether the peer's first SETTINGS frame has been received. */
   get hasPeerSettings(): boolean {
     return this.#rules.hasPeerSettings;
   }
@@ -202,7 +212,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
 
   // ---- Input.
 
-  /** Handles bytes from the peer. The view is not kept. */
+  /** Processes bytes from the peer. `chunk` is not retained. */
   receive(chunk: Uint8Array, nowMs: number): void {
     if (this.isEnded) return;
     this.setNow(nowMs);
@@ -213,7 +223,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     if (this.#reader.backlogBytes > 0) this.#updateReading();
   }
 
-  /** Goes on with what a turn left over. */
+  /** Processes input left over from an earlier event-loop iteration. */
   resume(nowMs: number): void {
     if (this.isEnded) return;
     this.setNow(nowMs);
@@ -227,7 +237,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     this.#host.resumeSoon();
   }
 
-  // ---- Credit and memory.
+  // ---- Flow control and memory.
 
   chargeInbound(stream: Http2Stream, bytes: number): void {
     if (!this.isEnded) this.credit.charge(stream, bytes);
@@ -251,7 +261,10 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
 
   // ---- Output.
 
-  /** Our first frames: the preface (client), SETTINGS, and the connection's window. */
+  /**
+   * Writes the initial frames: the preface (client only), SETTINGS, and the connection window
+   * update.
+   */
   open(settings: readonly (readonly [id: number, value: number])[]): void {
     if (!this.#role.isServer) this.writer.preface();
     this.writer.settings(settings);
@@ -259,12 +272,12 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     if (extra > 0) this.writer.windowUpdate(0, extra);
   }
 
-  /** The output and its length; the array belongs to the caller until it is given to the pool. */
+  /** Takes the pending output. The caller owns the array until it returns it to the pool. */
   takeOutput(): { bytes: Uint8Array; length: number } {
     return this.writer.take();
   }
 
-  /** The socket took this many bytes. */
+  /** Reports that the socket accepted `bytesCount` bytes. */
   onWritten(bytesCount: number, nowMs: number): void {
     const writer = this.writer;
     writer.inFlightBytes -= bytesCount;
@@ -276,9 +289,12 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     if (!this.#wasReading) this.#updateReading();
   }
 
-  /** The socket did not take everything at once; what is in flight counts as memory now. */
+  /**
+   * Reports that the socket did not accept a write immediately. In-flight bytes are now charged as
+   * memory.
+   */
   onWriteDelayed(nowMs: number): void {
-    // After the end nobody would give it back when the socket is destroyed.
+    // After close, nothing would release the charge when the socket is destroyed.
     if (this.isEnded) return;
     if (this.#memory.outputBytes === 0) this.writer.progressMs = nowMs;
     this.#memory.chargeOutput(this.writer.inFlightBytes);
@@ -296,7 +312,10 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     this.#host.readingChanged();
   }
 
-  /** A frame is answered: too many unread answers first pause the reading, then end it all. */
+  /**
+   * Counts a reply to a control frame. Too many unread replies first pause reading, then close the
+   * connection.
+   */
   controlReply(): void {
     this.#controlReplies++;
     if (this.#controlReplies > this.limits.controlRepliesClose) {
@@ -308,7 +327,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
 
   // ---- Streams.
 
-  /** `list` is the header list that the stream keeps. */
+  /** Registers an open stream. `list` is the header list that the stream retains. */
   addStream(stream: Http2Stream, list: HeaderList | null): void {
     this.streams.open.set(stream.id, stream);
     if (list !== null) this.#memory.chargeHead(stream, list.sizeBytes);
@@ -316,7 +335,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     this.counters.streamsOpened++;
   }
 
-  /** Takes the stream out of the table and gives back everything it held here. */
+  /** Removes the stream from the table and releases its resources on this connection. */
   closeStream(stream: Http2Stream): void {
     if (!this.streams.open.delete(stream.id)) return;
     stream.isGone = true;
@@ -327,11 +346,12 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     this.#role.onStreamClosed();
   }
 
-  /** Our side of the stream is closed now. */
+  /** Marks the local side of the stream as closed. */
   onSendingFinished(stream: Http2Stream): void {
     stream.localClosed = true;
     if (!stream.remoteClosed) {
-      // A client goes on reading; a server that has answered does not want the rest (RFC 9113, 8.1).
+      // A client keeps reading. A server that has responded does not need the rest of the request
+      // (RFC 9113, 8.1).
       if (!this.#role.isServer) return;
       this.writer.reset(stream.id, ErrorCode.NO_ERROR);
     }
@@ -354,9 +374,9 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     else this.glitch();
   }
 
-  // ---- Time, limits and the end.
+  // ---- Timeouts, limits and shutdown.
 
-  /** To be called about once a second: everything that is late is ended here. */
+  /** Enforces all timeouts. Call about once a second. */
   tick(nowMs: number): void {
     if (this.isEnded) return;
     this.setNow(nowMs);
@@ -396,7 +416,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     if (!this.isEnded) this.#role.onTick(nowMs);
   }
 
-  /** Ends streams whose peer began something and does not go on. */
+  /** Aborts streams on which the peer started sending and then stalled. */
   #giveUpSilent(): void {
     const { requestStallTimeoutMs, closeTimeoutMs } = this.limits;
     const stallTicks = ticksOf(this.isLeaving ? closeTimeoutMs : requestStallTimeoutMs);
@@ -415,7 +435,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     this.#host.limitReached("request_stall");
     for (const stream of silent) {
       if (this.isLeaving && stream.stallRule === "always") {
-        // No handler has seen the request, so that clients can repeat it elsewhere.
+        // No handler has seen the request, so the client can safely retry it elsewhere.
         this.resetStream(stream, ErrorCode.REFUSED_STREAM);
         stream.onAborted(ErrorCode.REFUSED_STREAM, "the server is about to end");
       } else stream.giveUp("time");
@@ -438,32 +458,32 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     }
   }
 
-  /** Something useless but harmless came; too much of it ends the connection. */
+  /** Counts a useless but harmless frame. Too many of them close the connection. */
   glitch(): void {
     if (!this.#glitches.take(this.nowMs)) this.limit("glitches", "useless frames");
   }
 
-  /** A limit is passed: ENHANCE_YOUR_CALM. */
+  /** Closes the connection with ENHANCE_YOUR_CALM because a limit was exceeded. */
   limit(name: LimitName, reason: string): void {
     if (this.isEnded) return;
     this.countLimit(name);
     this.fail(ErrorCode.ENHANCE_YOUR_CALM, reason);
   }
 
-  /** A limit was met, and something smaller than the connection pays for it. */
+  /** Records that a limit was reached, without closing the connection. */
   countLimit(name: LimitName): void {
     this.counters.limitsReached++;
     this.#host.limitReached(name);
   }
 
-  /** A connection error: the peer is at fault. */
+  /** Closes the connection with a connection error caused by the peer. */
   fail(code: ErrorCode, reason: string): void {
     if (this.isEnded) return;
     this.counters.protocolErrors++;
     this.end(code, reason, true);
   }
 
-  /** Ends the connection: GOAWAY, then nothing more. */
+  /** Closes the connection. GOAWAY is the last frame sent. */
   end(code: ErrorCode, reason: string, isPeerFault: boolean): void {
     if (this.isEnded) return;
     if (this.isPrefaceDone || !this.#role.isServer) {
@@ -477,7 +497,7 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     this.#host.ended();
   }
 
-  /** The socket is gone: nothing can be sent any more. */
+  /** Handles loss of the socket. Nothing more can be sent. */
   lost(reason: string): void {
     if (this.isEnded) return;
     this.isEnded = true;

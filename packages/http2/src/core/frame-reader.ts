@@ -1,9 +1,9 @@
 /**
- * Cuts the byte stream into frames (RFC 9113 sections 3.4 and 4.1). Frames are handed on as ranges
- * of the chunk that holds them; only a frame that a chunk cuts is copied. No more than a turn's share
- * of frames and bytes is handled at once, the rest is kept for `resume`.
+ * Splits the byte stream into frames (RFC 9113 sections 3.4 and 4.1). Frames are delivered as
+ * ranges of the input chunk and are copied only if they span chunks. Each event-loop iteration
+ * handles a limited number of frames and bytes; the remainder is buffered for `resume`.
  *
- * Nothing larger than one frame and one turn's bytes (plus one chunk) is ever kept.
+ * At most one frame and one iteration's bytes (plus one chunk) are ever buffered.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -13,9 +13,11 @@ import type { BufferPool } from "./output-buffer.ts";
 import { CLIENT_PREFACE, FRAME_HEADER_BYTES } from "./protocol.ts";
 
 export interface FrameSink {
-  /** True from the end of the connection on: nothing more is parsed. */
+  /** True once the connection has closed. Nothing more is parsed. */
   readonly isEnded: boolean;
-  /** One whole frame; its payload is `buffer[start, end)`, valid until the return. */
+  /**
+   * Receives one complete frame. The payload `buffer[start, end)` is valid only during the call.
+   */
   onFrame(
     type: number,
     flags: number,
@@ -26,7 +28,9 @@ export interface FrameSink {
   ): void;
   onBadPreface(): void;
   onFrameTooLarge(length: number): void;
-  /** The turn's share is used up: `resume` must be called in a later turn. */
+  /**
+   * The budget for this event-loop iteration is used up. `resume` must be called in a later one.
+   */
   onTurnEnded(): void;
 }
 
@@ -35,10 +39,10 @@ export class FrameReader {
   readonly #pool: BufferPool;
   readonly #sink: FrameSink;
   #prefaceSeen: number;
-  /** The beginning of a frame that the last chunk cut. */
+  /** The partial frame at the end of the previous chunk. */
   #tail: Uint8Array = EMPTY_BYTES;
   #tailLength = 0;
-  /** What the turn's share left over. */
+  /** Input left over when the per-iteration budget ran out. */
   #backlog: Uint8Array = EMPTY_BYTES;
   #backlogOffset = 0;
   #framesLeft = 0;
@@ -64,12 +68,12 @@ export class FrameReader {
     return this.#backlog.length - this.#backlogOffset;
   }
 
-  /** Memory that is held. */
+  /** Bytes of buffer memory retained. */
   get keptBytes(): number {
     return this.#backlog.length + this.#tail.length;
   }
 
-  /** Handles a chunk, which is not kept. */
+  /** Processes a chunk without retaining it. */
   receive(chunk: Uint8Array): void {
     if (this.backlogBytes > 0) {
       this.#keepBacklog(chunk, 0);
@@ -79,7 +83,7 @@ export class FrameReader {
     this.#consume(chunk, 0);
   }
 
-  /** Goes on with what a turn left over. */
+  /** Processes input left over from an earlier event-loop iteration. */
   resume(): void {
     if (this.backlogBytes === 0) return;
     const backlog = this.#backlog;
@@ -90,7 +94,7 @@ export class FrameReader {
     this.#consume(backlog, offset);
   }
 
-  /** Forgets everything. */
+  /** Discards all buffered input. */
   release(): void {
     if (this.#tail.length > 0) this.#pool.give(this.#tail);
     this.#tail = EMPTY_BYTES;
@@ -132,7 +136,7 @@ export class FrameReader {
     return offset;
   }
 
-  /** Handles whole frames from `offset` on and returns where it stopped. */
+  /** Processes complete frames starting at `offset` and returns the offset at which it stopped. */
   #parse(buffer: Uint8Array, offset: number): number {
     const end = buffer.length;
     const limit = offset + this.#limits.bytesPerTurn;
@@ -162,7 +166,7 @@ export class FrameReader {
     return offset;
   }
 
-  /** Completes the frame that the last chunk cut, and handles it. */
+  /** Completes and processes the partial frame from the previous chunk. */
   #completeTail(chunk: Uint8Array, offset: number): number {
     if (this.#tailLength < FRAME_HEADER_BYTES) {
       offset = this.#fillTail(chunk, offset, FRAME_HEADER_BYTES);
@@ -227,7 +231,10 @@ export function readUint32(bytes: Uint8Array, offset: number): number {
   );
 }
 
-/** The same without the highest bit, which is reserved in stream identifiers and increments. */
+/**
+ * Reads a big-endian 32-bit integer, ignoring the top bit, which is reserved in stream IDs and
+ * window increments.
+ */
 export function readInt31(bytes: Uint8Array, offset: number): number {
   return (
     ((bytes[offset]! & 0x7f) << 24) |

@@ -1,11 +1,11 @@
 /**
- * What the peer's frames do to a connection (RFC 9113 section 6): for each type of frame its rules,
- * and what breaking them costs the peer: the stream or the whole connection. Frames that are useless
- * but harmless are counted, and too many of them end the connection as well.
+ * Validates and applies incoming frames (RFC 9113 section 6). A violation is either a stream error
+ * or a connection error, depending on the frame type and rule. Useless but harmless frames are
+ * counted, and too many of them also close the connection.
  *
- * Deliberately not here: what a request or an answer means (the role and the streams), priorities
- * (checked and forgotten), server push (refused); and, as parts of their own, header blocks in several
- * frames (header-block.ts), HPACK (hpack-decoder.ts) and the values of SETTINGS (peer-settings.ts).
+ * Priorities are validated and then ignored, and server push is rejected. The role and the streams
+ * interpret requests and responses. See also header-block.ts (multi-frame header blocks),
+ * hpack-decoder.ts (HPACK) and peer-settings.ts (SETTINGS values).
  */
 
 import { type FrameSink, readInt31, readUint32 } from "./frame-reader.ts";
@@ -41,14 +41,14 @@ import type { Http2Stream } from "./stream.ts";
 import type { StreamTable } from "./stream-table.ts";
 import { TokenBucket } from "./token-bucket.ts";
 
-/** What the rules ask of the connection: time, and its verdicts. */
+/** What `FrameRules` needs from the connection: the current time and error handling. */
 export interface FrameHost {
   readonly isEnded: boolean;
   readonly nowMs: number;
   readonly nowTick: number;
-  /** The turn's share of frames is used up. */
+  /** The frame budget for this event-loop iteration is used up. */
   onTurnEnded(): void;
-  /** A frame is answered. */
+  /** Counts a reply to a control frame. */
   controlReply(): void;
   closeStream(stream: Http2Stream): void;
   streamError(stream: Http2Stream, code: ErrorCode, reason: string): void;
@@ -71,10 +71,10 @@ export interface FrameRulesOptions {
 }
 
 export class FrameRules implements FrameSink {
-  /** The first SETTINGS came. */
+  /** Whether the peer's first SETTINGS frame has been received. */
   hasPeerSettings = false;
   readonly peerSettings: PeerSettings;
-  /** A header block whose last frame did not come yet. */
+  /** The header block still waiting for its last frame, if any. */
   readonly headerBlock = new HeaderBlock();
 
   readonly #host: FrameHost;
@@ -88,7 +88,7 @@ export class FrameRules implements FrameSink {
   readonly #keepAlive: KeepAlive;
   readonly #decoder: HpackDecoder;
 
-  // What is counted against the peer.
+  // Counters for abuse limits.
   readonly #settingsBucket: TokenBucket;
   #windowUpdates = 0;
   #priorityFrames = 0;
@@ -245,7 +245,7 @@ export class FrameRules implements FrameSink {
     }
   }
 
-  /** DATA for a stream that is not in the table. */
+  /** Handles DATA for a stream that is not in the table. */
   #strayData(id: number, endStream: boolean): void {
     if (this.#streams.dropLingering(id, endStream)) return;
     if (this.#role.isIdle(id))
@@ -363,7 +363,7 @@ export class FrameRules implements FrameSink {
     }
   }
 
-  /** A stream that is not open has nothing to reset: then the connection ends. */
+  /** Resets the stream, or fails the connection if the stream is not open. */
   #priorityError(id: number, code: ErrorCode, reason: string): void {
     const stream = this.#streams.get(id);
     if (stream === undefined) this.#host.fail(code, reason);
@@ -385,7 +385,7 @@ export class FrameRules implements FrameSink {
       return;
     }
     this.#counters.streamsReset++;
-    // Nothing more may come on it, so it does not linger.
+    // The peer may send nothing more on this stream, so it need not linger.
     stream.remoteClosed = true;
     this.#host.closeStream(stream);
     stream.onAborted(readUint32(buffer, start), null);
@@ -423,7 +423,7 @@ export class FrameRules implements FrameSink {
     this.hasPeerSettings = true;
     this.#host.controlReply();
     this.#writer.header(0, FRAME_SETTINGS, FLAG_ACK, 0);
-    // Only behind the acknowledgement: until it has that, the peer holds DATA against its old values.
+    // Send only after the ACK. Until the peer receives it, it checks DATA against its old settings.
     this.#sending.pumpSendable();
     if (!isFirst && length === 0) this.#host.glitch();
     if (!this.#host.isEnded) this.#role.onSettings();

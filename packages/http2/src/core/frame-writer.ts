@@ -1,6 +1,6 @@
 /**
- * Frames into the output of one connection, and what is known about that output: how much of it the
- * socket did not take yet, and since when. Everything is copied; nothing is ever refused here.
+ * Serializes frames into a connection's output buffer, and tracks how much output the socket has
+ * not accepted yet and for how long. All data is copied, and writes are never rejected here.
  */
 
 import { type BufferPool, OutputBuffer } from "./output-buffer.ts";
@@ -22,22 +22,22 @@ import {
 
 export class FrameWriter {
   readonly output: OutputBuffer;
-  /** The peer's SETTINGS_MAX_FRAME_SIZE, as far as we use it. */
+  /** The peer's SETTINGS_MAX_FRAME_SIZE, capped at the largest size we use. */
   peerMaxFrameBytes = DEFAULT_MAX_FRAME_BYTES;
-  /** DATA and HEADERS frames that we sent. */
+  /** Numbers of DATA and HEADERS frames sent. */
   dataFramesSent = 0;
   headersSent = 0;
-  /** Taken by the owner, not yet by the socket. */
+  /** Bytes taken by the owner but not yet accepted by the socket. */
   inFlightBytes = 0;
-  /** When the socket last took something, or began not to. */
+  /** When the socket last accepted data or started to block. */
   progressMs: number;
   readonly #onReady: (isAnswer: boolean) => void;
   #isAnnounced = false;
   #isAnswerAnnounced = false;
 
   /**
-   * `onReady` is called when there is output, and when there is the end of an answer in it: each
-   * once until it is taken.
+   * `onReady` is called when output becomes available, and when the output completes a response.
+   * Each notification fires once until the output is taken.
    */
   constructor(options: {
     pool: BufferPool;
@@ -49,12 +49,12 @@ export class FrameWriter {
     this.#onReady = options.onReady;
   }
 
-  /** Output that the socket did not take yet. */
+  /** Bytes of output that the socket has not accepted yet. */
   get unflushedBytes(): number {
     return this.output.length + this.inFlightBytes;
   }
 
-  /** The output and its length; the array belongs to the caller until it is given to the pool. */
+  /** Takes the pending output. The caller owns the array until it returns it to the pool. */
   take(): { bytes: Uint8Array; length: number } {
     const length = this.output.length;
     this.#isAnnounced = this.#isAnswerAnnounced = false;
@@ -62,7 +62,7 @@ export class FrameWriter {
     return { bytes: this.output.take(), length };
   }
 
-  /** To be called after bytes were put into the output. `isAnswer`: they end one. */
+  /** Call after appending to the output. `isAnswer` is true if the bytes complete a response. */
   announce(isAnswer: boolean): void {
     if (isAnswer ? this.#isAnswerAnnounced : this.#isAnnounced) return;
     this.#isAnnounced = true;
@@ -70,13 +70,13 @@ export class FrameWriter {
     this.#onReady(isAnswer);
   }
 
-  /** A frame header, and room for the payload, which has to follow at once. */
+  /** Writes a frame header and reserves space for the payload, which must be written next. */
   header(length: number, type: number, flags: number, streamId: number): void {
     const output = this.output;
     output.reserve(FRAME_HEADER_BYTES + length);
     writeFrameHeader(output.bytes, output.length, length, type, flags, streamId);
     output.length += FRAME_HEADER_BYTES;
-    // Acknowledgements have the same flag as ends of streams, and are wanted as soon.
+    // ACK uses the same flag bit as END_STREAM and is just as urgent.
     this.announce((flags & FLAG_END_STREAM) !== 0);
   }
 
@@ -94,7 +94,7 @@ export class FrameWriter {
     }
   }
 
-  /** HEADERS and, for a long block, CONTINUATION frames. */
+  /** Writes HEADERS, followed by CONTINUATION frames if the block is too long for one frame. */
   headers(streamId: number, block: Uint8Array, endStream: boolean): void {
     const max = this.peerMaxFrameBytes;
     const endFlag = endStream ? FLAG_END_STREAM : 0;
@@ -164,7 +164,7 @@ export function writeFrameHeader(
   bytes[offset + 8] = streamId;
 }
 
-/** Writes four bytes, big-endian, at `offset` and returns the offset behind them. */
+/** Writes a big-endian 32-bit integer at `offset` and returns the offset after it. */
 export function writeUint32(bytes: Uint8Array, offset: number, value: number): number {
   bytes[offset] = value >>> 24;
   bytes[offset + 1] = value >>> 16;

@@ -1,7 +1,6 @@
 /**
- * A header block that goes on in CONTINUATION frames (RFC 9113 section 4.3), until its last one. A
- * block in one HEADERS frame never comes here. How many frames it may have, and how long it may
- * take, is the connection's to say.
+ * Accumulates a header block that spans CONTINUATION frames (RFC 9113 section 4.3). Blocks that fit
+ * in one HEADERS frame bypass this class. The connection enforces the frame count and time limits.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -10,10 +9,10 @@ import { uninitialized } from "./byte-copy.ts";
 const FIRST_BLOCK_BYTES = 1_024;
 
 export class HeaderBlock {
-  /** The stream that it belongs to; 0 when no block is open. */
+  /** The block's stream ID, or 0 if no block is open. */
   streamId = 0;
   endsStream = false;
-  /** When its HEADERS came. */
+  /** When the block's HEADERS frame arrived. */
   sinceMs = 0;
   continuationsCount = 0;
   #bytes: Uint8Array = EMPTY_BYTES;
@@ -23,12 +22,15 @@ export class HeaderBlock {
     return this.streamId !== 0;
   }
 
-  /** Memory that is held. */
+  /** Bytes of buffer memory retained. */
   get keptBytes(): number {
     return this.#bytes.length;
   }
 
-  /** HEADERS without END_HEADERS: other frames have to wait now. */
+  /**
+   * Starts a block on HEADERS without END_HEADERS. No other frames are allowed until it is
+   * complete.
+   */
   open(streamId: number, endsStream: boolean, nowMs: number): void {
     this.streamId = streamId;
     this.endsStream = endsStream;
@@ -37,7 +39,7 @@ export class HeaderBlock {
     this.#length = 0;
   }
 
-  /** Copies `buffer[start, end)` behind what is there. */
+  /** Appends a copy of `buffer[start, end)`. */
   append(buffer: Uint8Array, start: number, end: number): void {
     const need = this.#length + end - start;
     if (need > this.#bytes.length) {
@@ -49,14 +51,14 @@ export class HeaderBlock {
     this.#length = need;
   }
 
-  /** The whole block, which belongs to the caller; nothing is open any more. */
+  /** Closes the block and returns its bytes, which the caller then owns. */
   take(): Uint8Array {
     const block = this.#bytes.subarray(0, this.#length);
     this.release();
     return block;
   }
 
-  /** Forgets everything. */
+  /** Discards the open block. */
   release(): void {
     this.streamId = 0;
     this.#bytes = EMPTY_BYTES;

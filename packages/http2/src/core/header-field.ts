@@ -1,12 +1,12 @@
 /**
- * One decoded header field, with what a receiver asks about it again and again worked out once:
- * whether it is a name that the protocol knows, and whether name and value are well-formed. Fields
- * of the static and dynamic tables are shared objects, so repeated requests pay nothing for this.
+ * A decoded header field with two precomputed properties: whether the protocol defines its name,
+ * and whether the name and value are well-formed. Fields in the static and dynamic tables are
+ * shared objects, so repeated requests do not pay for these checks.
  *
- * Names and values are latin1 strings: one char a byte, as they came.
+ * Names and values are latin1 strings, one character per received byte.
  */
 
-/** Names that HTTP/2 or gRPC give a meaning to; everything else is OTHER. */
+/** IDs of header names defined by HTTP/2 or gRPC. All other names are NAME_OTHER. */
 export const NAME_OTHER = 0;
 export const NAME_AUTHORITY = 1;
 export const NAME_METHOD = 2;
@@ -47,7 +47,7 @@ const knownNames: ReadonlyMap<string, number> = new Map([
   ["grpc-message", NAME_GRPC_MESSAGE],
 ]);
 
-/** RFC 7541 section 4.1: what a field costs in a table and in a header list. */
+/** Per-field overhead in a table or header list (RFC 7541 section 4.1). */
 export const FIELD_OVERHEAD_BYTES = 32;
 
 export class HeaderField {
@@ -55,7 +55,7 @@ export class HeaderField {
   readonly value: string;
   /** One of the NAME_ constants. */
   readonly nameId: number;
-  /** Name, value and 32. */
+  /** Name length plus value length plus 32. */
   readonly sizeBytes: number;
   /** False when RFC 9113 section 8.2.1 calls the field malformed. */
   readonly isWellFormed: boolean;
@@ -80,7 +80,10 @@ export class HeaderField {
   }
 }
 
-/** No upper case, no space or control, no high byte, and a colon only in front of a pseudo name. */
+/**
+ * Rejects uppercase, spaces, control characters, non-ASCII bytes, and colons other than a
+ * pseudo-header prefix.
+ */
 function isValidName(name: string, nameId: number): boolean {
   if (nameId !== NAME_OTHER) return nameId !== NAME_UNKNOWN_PSEUDO || name.length > 1;
   if (name.length === 0) return false;

@@ -1,13 +1,17 @@
 /**
- * HPACK decoding (RFC 7541): one decoder for each direction of each connection.
+ * HPACK decoding (RFC 7541). Each direction of each connection has one decoder.
  *
- * Guarantees: time linear in the input; nothing is allocated for a string before its length was
- * held against the header-list budget; a list over its limits is still decoded (the dynamic table
- * must follow the peer's) but without making objects for its fields; beyond twice a limit the
- * connection has to end. A block that neither inserts nor resizes is remembered with its result, so
- * that a client that repeats a request costs a comparison of some sixty bytes.
+ * Guarantees:
+ * - Decoding time is linear in the input.
+ * - A string's length is checked against the header list budget before anything is allocated for
+ *   it.
+ * - A list that exceeds its limits is still decoded, to keep the dynamic table in sync with the
+ *   peer's, but no objects are created for its fields. Exceeding twice a limit is a connection
+ *   error.
+ * - A block that neither inserts nor resizes is cached with its result, so a repeated request costs
+ *   a comparison of about sixty bytes.
  *
- * After a failure (`decode` gave null) the decoder must not be used again.
+ * The decoder must not be used again after `decode` returns null.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -16,14 +20,14 @@ import { STATIC_ENTRIES_COUNT, STATIC_TABLE } from "./hpack-static-table.ts";
 import { decodeHuffman } from "./huffman.ts";
 import { ErrorCode } from "./protocol.ts";
 
-/** The fields of one decoded block, in their order. Read-only, shared between equal blocks. */
+/** The fields of a decoded block, in order. Read-only and shared between identical blocks. */
 export class HeaderList {
   readonly fields: readonly HeaderField[];
-  /** All fields with 32 for each, as RFC 9113 section 6.5.2 counts. */
+  /** Total size of all fields, including 32 bytes of overhead each (RFC 9113 section 6.5.2). */
   readonly sizeBytes: number;
-  /** A limit was passed: `fields` holds only what came before. */
+  /** True if a limit was exceeded, in which case `fields` is incomplete. */
   readonly isOverLimit: boolean;
-  /** What the connection's role made of this list, kept so that a repeated block is parsed once. */
+  /** The role's parsed form of this list, cached so that a repeated block is parsed only once. */
   parsed: object | null = null;
 
   constructor(fields: readonly HeaderField[], sizeBytes: number, isOverLimit: boolean) {
@@ -36,20 +40,20 @@ export class HeaderList {
 interface CachedBlock {
   readonly bytes: Uint8Array;
   readonly list: HeaderList;
-  /** State of the dynamic table under which the block means this list. */
+  /** The dynamic table version for which this entry is valid. */
   readonly tableVersion: number;
 }
 
-/** Blocks longer than this are not remembered. */
+/** Longer blocks are not cached. */
 const MAX_CACHED_BLOCK_BYTES = 256;
 const CACHE_SLOTS = 8;
-/** An integer may have this many bytes after its prefix (RFC 7541 section 5.1). */
+/** Maximum number of bytes after an integer's prefix (RFC 7541 section 5.1). */
 const MAX_INTEGER_BYTES = 4;
 
 const huffmanScratch = new Uint8Array(64 * 1024);
 
 export class HpackDecoder {
-  /** Why the last `decode` gave null. */
+  /** Why the last `decode` returned null. */
   failureCode: ErrorCode = ErrorCode.NO_ERROR;
   failureReason = "";
 
@@ -71,7 +75,7 @@ export class HpackDecoder {
   #buffer: Uint8Array = new Uint8Array(0);
   #offset = 0;
   #end = 0;
-  /** What the list may still grow by before the connection has to end. */
+  /** Bytes by which the list may still grow before it causes a connection error. */
   #budget = 0;
 
   constructor(options: { maxTableBytes: number; maxListBytes: number; maxFields: number }) {
@@ -97,14 +101,14 @@ export class HpackDecoder {
   }
 
   /**
-   * Decodes one complete header block, `buffer[start, end)`; the bytes are not kept. Null means
-   * a connection error with `failureCode` and `failureReason`.
+   * Decodes the complete header block `buffer[start, end)` without retaining the buffer. Returns
+   * null on a connection error, described by `failureCode` and `failureReason`.
    */
   decode(buffer: Uint8Array, start: number, end: number): HeaderList | null {
     const length = end - start;
     let slot = -1;
     if (length <= MAX_CACHED_BLOCK_BYTES && length > 0) {
-      // A few sampled bytes tell the blocks of one client apart; a wrong guess costs one decode.
+      // A few sampled bytes distinguish one client's blocks. A collision costs one decode.
       slot =
         (length +
           buffer[end - 1]! * 5 +
@@ -183,7 +187,9 @@ export class HpackDecoder {
     return new HeaderList(fields, listBytes, isOverLimit);
   }
 
-  /** The integer whose prefix is the low bits of the current byte; -1 after a failure. */
+  /**
+   * Decodes the integer whose prefix is the low bits of the current byte. Returns -1 on failure.
+   */
   #integer(prefixMask: number): number {
     const buffer = this.#buffer;
     const prefix = buffer[this.#offset++]! & prefixMask;
@@ -245,7 +251,8 @@ export class HpackDecoder {
       if (length > this.#budget) return this.#overBudget();
       return length === 0 ? "" : bytesToLatin1(this.#buffer, start, end);
     }
-    // The shortest code has five bits, the longest thirty: too long an input is too long a string.
+    // Huffman codes are 5 to 30 bits long, so an input this long must decode to an oversized
+    // string.
     if (length > this.#budget * 4) return this.#overBudget();
     const need = Math.min(Math.floor((length * 8) / 5), this.#budget);
     const target = need <= huffmanScratch.length ? huffmanScratch : new Uint8Array(need);

@@ -1,13 +1,14 @@
 /**
- * HPACK encoding without a dynamic table: indexed static entries and literals without indexing,
- * never Huffman-coded. No state, hence nothing that a peer could attack, and a block can be built
- * once and sent for ever. Because the encoder never inserts, the peer's table size does not matter.
+ * HPACK encoding without a dynamic table. It emits indexed static entries and literals without
+ * indexing, and never uses Huffman coding. There is no state for a peer to attack, and a block can
+ * be built once and reused indefinitely. The encoder never inserts, so the peer's table size does
+ * not matter.
  */
 
 import { assert } from "@kvorum/base";
 import { STATIC_NAME_INDEX, STATIC_TABLE } from "./hpack-static-table.ts";
 
-/** Appends to a growing array of bytes. */
+/** Encodes a header block into a growable buffer. */
 export class HeaderBlockWriter {
   #bytes: Uint8Array;
   #length = 0;
@@ -25,14 +26,14 @@ export class HeaderBlockWriter {
     return this.#bytes.subarray(0, this.#length);
   }
 
-  /** The block as an array of its own; the writer is empty afterwards. */
+  /** Returns a copy of the block and clears the writer. */
   take(): Uint8Array {
     const block = this.#bytes.slice(0, this.#length);
     this.#length = 0;
     return block;
   }
 
-  /** Fields that were encoded before. */
+  /** Appends already encoded fields. */
   raw(block: Uint8Array): void {
     this.#reserve(block.length);
     this.#bytes.set(block, this.#length);
@@ -43,7 +44,10 @@ export class HeaderBlockWriter {
     this.#length = 0;
   }
 
-  /** Name in lower case and value as latin1 strings, one char a byte. */
+  /**
+   * Appends a field. `name` must be lowercase, and both strings must be latin1 (one character per
+   * byte).
+   */
   field(name: string, value: string): this {
     const nameIndex = STATIC_NAME_INDEX.get(name);
     this.#reserve(name.length + value.length + 16);
@@ -65,7 +69,10 @@ export class HeaderBlockWriter {
     return this;
   }
 
-  /** A field that intermediaries must not put into a table either: tokens and passwords. */
+  /**
+   * Appends a never-indexed field, which intermediaries must not index either. Use it for tokens
+   * and passwords.
+   */
   secretField(name: string, value: string): this {
     this.#reserve(name.length + value.length + 16);
     this.#bytes[this.#length++] = 0x10;
@@ -111,7 +118,7 @@ export class HeaderBlockWriter {
   }
 }
 
-/** A block of these fields. */
+/** Encodes `fields` as a header block. */
 export function encodeHeaderBlock(
   fields: readonly (readonly [name: string, value: string])[],
 ): Uint8Array {

@@ -1,10 +1,11 @@
 /**
- * The Huffman code of HPACK (RFC 7541 section 5.2 and appendix B), decoding only: our encoder
- * writes plain literals.
+ * Decoder for the HPACK Huffman code (RFC 7541 section 5.2 and appendix B). Our encoder only writes
+ * plain literals.
  *
- * The code is canonical: within a length, codes ascend with the symbol. So the 257 lengths are the
- * whole table. Decoding walks a state machine four bits at a time; as no code is shorter than five
- * bits, one step gives at most one symbol, and the cost is linear in the input.
+ * The code is canonical: codes of equal length ascend with the symbol, so the 257 code lengths
+ * define the whole table. Decoding steps through a state machine four bits at a time. No code is
+ * shorter than five bits, so each step emits at most one symbol, and the cost is linear in the
+ * input.
  */
 
 /** Code length in bits of each byte value; the last entry is EOS. */
@@ -23,7 +24,7 @@ export const HUFFMAN_CODE_LENGTHS: readonly number[] = [
 
 const EOS = 256;
 const MAX_CODE_BITS = 30;
-/** In a transition: the next state, a symbol in bits 16..23, and these marks. */
+/** A transition holds the next state, a symbol in bits 16..23, and these flags. */
 const EMITS = 1 << 24;
 const FAILS = 1 << 25;
 const STATE_MASK = 0xffff;
@@ -33,7 +34,7 @@ const transitions = new Uint32Array(256 * 16);
 /** 1 where a string may end: at most seven bits of padding, all of them ones. */
 const mayEnd = new Uint8Array(256);
 
-/** Fills both tables, when the first string needs them: a program starts sooner without. */
+/** Builds both tables. Called on first use to keep startup fast. */
 function buildMachine(): void {
   // The code as a binary tree: children[node * 2 + bit] is a node, or ~symbol for a leaf.
   const children: number[] = [0, 0];

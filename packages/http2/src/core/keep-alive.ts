@@ -1,8 +1,8 @@
 /**
- * Whether a silent peer is still there: after an interval without a received byte it gets a PING,
- * and when nothing comes for the timeout after that, it is given up. Any byte counts as the answer.
+ * Keepalive for idle peers. After an interval with no received bytes, a PING is sent. If nothing
+ * arrives within the timeout, the peer is considered dead. Any received byte counts as a response.
  *
- * Also the payloads that mark our own pings, so that foreign acknowledgements mean nothing.
+ * Also defines the payloads that identify our pings, so that unrelated ACKs have no effect.
  */
 
 import type { Http2Limits } from "./limits.ts";
@@ -10,13 +10,13 @@ import type { Http2Limits } from "./limits.ts";
 export const KEEPALIVE_PING: Uint8Array = Uint8Array.of(0x6b, 0x76, 0x6f, 0x72, 0x75, 0x6d, 0, 1);
 export const DRAIN_PING: Uint8Array = Uint8Array.of(0x6b, 0x76, 0x6f, 0x72, 0x75, 0x6d, 0, 2);
 
-/** Whether the eight bytes at `start` are this payload. */
+/** Returns whether the eight bytes at `start` equal `payload`. */
 export function isPing(buffer: Uint8Array, start: number, payload: Uint8Array): boolean {
   return payload.every((byte, i) => buffer[start + i] === byte);
 }
 
 export class KeepAlive {
-  /** When the last bytes came. */
+  /** When data was last received. */
   receivedMs: number;
   readonly #limits: Http2Limits;
   #pingSentMs = 0;
@@ -27,7 +27,10 @@ export class KeepAlive {
     this.receivedMs = nowMs;
   }
 
-  /** What is due now. A "ping" is taken as sent; without `mayPing` there is none. */
+  /**
+   * Returns the action that is due. A "ping" result is recorded as sent and is only returned if
+   * `mayPing` is true.
+   */
   check(nowMs: number, mayPing: boolean): "nothing" | "ping" | "give up" {
     const { keepaliveIntervalMs, keepaliveTimeoutMs } = this.#limits;
     if (this.#isPingOut) {
@@ -47,7 +50,7 @@ export class KeepAlive {
     return "ping";
   }
 
-  /** The acknowledgement came, maybe within the millisecond of the ping. */
+  /** Records the ping ACK, which may arrive in the same millisecond as the ping was sent. */
   acknowledged(): void {
     this.#isPingOut = false;
   }

@@ -1,139 +1,203 @@
 /**
- * Every bound of one connection and of the server that owns it, with its reason and what happens
- * at it. Sizes are bytes, times milliseconds. The server's flags may change the marked ones; the
- * others are only for tests. Relations between limits are asserted by `completeLimits`.
+ * Limits for a connection and its server, each with its rationale and the effect of reaching it.
+ * Sizes are in bytes and times in milliseconds. Limits marked "(flag)" can be set with server
+ * flags; the others are overridden only in tests. `completeLimits` asserts the constraints between
+ * limits.
  */
 
 import { assert } from "@kvorum/base";
 
-/** What is kept of a request for the report of a slow call, for as long as the call is open. */
+/** How much of a request is retained for slow-call reporting while the call is open. */
 export const MAX_NOTED_REQUEST_BYTES = 1024;
 
 export interface Http2Limits {
-  /** From accept to the whole client preface; then closed. */
+  /**
+   * Time allowed from accept to the complete client preface. On timeout the connection is closed.
+   */
   readonly prefaceTimeoutMs: number;
-  /** From the preface to the peer's first SETTINGS; then GOAWAY with SETTINGS_TIMEOUT. */
+  /**
+   * Time allowed from the preface to the peer's first SETTINGS. On timeout, GOAWAY with
+   * SETTINGS_TIMEOUT is sent.
+   */
   readonly settingsTimeoutMs: number;
   /**
-   * Connections without a complete preface and SETTINGS, in all and for one address. Beyond, each
-   * new one costs the slowest its place, once that one is a second old.
+   * Maximum connections without a complete preface and SETTINGS, in total and per address. Above
+   * the limit, each new connection evicts the slowest one, provided that it is at least a second
+   * old.
    */
   readonly maxUnfinishedHandshakes: number;
   readonly maxUnfinishedHandshakesPerAddress: number;
-  /** Open connections (flag: the file limit less 150); a further one is closed at once. */
+  /**
+   * Maximum open connections (flag: the file descriptor limit minus 150). Further ones are closed
+   * immediately.
+   */
   readonly maxConnections: number;
 
-  /** Announced to the peer (flag); a further stream is refused (REFUSED_STREAM). */
+  /**
+   * Stream limit advertised to the peer (flag). Further streams are rejected with REFUSED_STREAM.
+   */
   readonly maxConcurrentStreams: number;
   /**
-   * Unary and server-streaming handlers at work for one connection; further requests wait, as they
-   * do while answers fill half of the connection's memory.
+   * Maximum running unary and server-streaming handlers per connection. Further requests are
+   * queued, as they also are while responses fill half of the connection's memory.
    */
   readonly maxRunningHandlers: number;
-  /** A request this old whose handler still runs waits for something, a lock say: it counts no more. */
+  /**
+   * A handler still running at this request age is assumed to be blocked (on a lock, for example)
+   * and no longer counts as running.
+   */
   readonly runningHandlerMs: number;
-  /** Requests that wait for a handler; further ones are refused and count as glitches. */
+  /** Maximum requests queued for a handler. Further ones are rejected and count as glitches. */
   readonly maxWaitingHandlers: number;
-  /** A canceled call whose handler neither answers nor listens gives its slot back after this. */
+  /**
+   * How long a canceled call keeps its slot if its handler neither responds nor listens for
+   * cancellation.
+   */
   readonly canceledHandlerHoldMs: number;
-  /** Payload of one received frame; more is FRAME_SIZE_ERROR. Announced where not 16 384. */
+  /**
+   * Maximum payload of a received frame; larger frames cause FRAME_SIZE_ERROR. Advertised unless it
+   * is 16,384.
+   */
   readonly maxFrameBytes: number;
   /**
-   * Decoded header list, 32 counted for each field, and its number of fields. Over either the
-   * request is answered with 431; over twice either the connection ends (ENHANCE_YOUR_CALM).
+   * Maximum size (including 32 bytes per field) and field count of a decoded header list. Exceeding
+   * either yields a 431 response. Exceeding twice either closes the connection with
+   * ENHANCE_YOUR_CALM.
    */
   readonly maxHeaderListBytes: number;
   readonly maxHeaderFields: number;
-  /** CONTINUATION frames of one block, and time from its HEADERS to its end; then GOAWAY. */
+  /**
+   * Maximum CONTINUATION frames per header block, and maximum time from its HEADERS to its last
+   * frame. Exceeding either causes GOAWAY.
+   */
   readonly maxContinuationFrames: number;
   readonly headerBlockTimeoutMs: number;
-  /** HPACK dynamic table of our decoder, at most 4 096; the encoder has none. */
+  /** Size of the decoder's HPACK dynamic table, at most 4,096. The encoder has none. */
   readonly headerTableBytes: number;
 
   /**
-   * Streams that the client resets before the response began: a bucket and its refill. Stream calls
-   * that had an answer do not count: resetting them is how clients end them.
+   * Token bucket size and refill rate for streams that the client resets before the response
+   * starts. Streaming calls that already got a response do not count, because clients normally
+   * close them with a reset.
    */
   readonly resetBurst: number;
   readonly resetsPerSecond: number;
-  /** The bucket of calls with a deadline: it holds all that may be open at once. */
+  /**
+   * Token bucket size for resets of calls with a deadline. It covers all calls that can be open
+   * concurrently.
+   */
   readonly expiryBurst: number;
-  /** Of this many streams, more than half reset within `prematureResetMs` ends the connection. */
+  /**
+   * The connection is closed if more than half of this many streams are reset within
+   * `prematureResetMs` of opening.
+   */
   readonly prematureResetStreams: number;
   readonly prematureResetMs: number;
-  /** Empty frames, unknown types, useless updates, refused streams: a bucket and its refill. */
+  /**
+   * Token bucket size and refill rate for empty frames, unknown frame types, useless updates and
+   * rejected streams.
+   */
   readonly glitchBurst: number;
   readonly glitchesPerSecond: number;
-  /** SETTINGS frames: a bucket and its refill; and entries in each. */
+  /** Token bucket size and refill rate for SETTINGS frames, and the maximum entries per frame. */
   readonly settingsBurst: number;
   readonly settingsPerSecond: number;
   readonly maxSettingsEntries: number;
   /**
-   * Keep-alive pings from the client closer together than this (flag) are strikes; without open
-   * streams the second figure counts. One more strike than `maxPingStrikes` ends the connection
-   * with `too_many_pings`; anything that we send on a stream forgives the next ping, as in grpc-go.
+   * Minimum interval between client keepalive pings (flag); `pingWithoutStreamsMinIntervalMs`
+   * applies if no streams are open. An early ping is a strike, and more than `maxPingStrikes`
+   * strikes close the connection with `too_many_pings`. As in grpc-go, sending anything on a stream
+   * exempts the next ping.
    */
   readonly pingMinIntervalMs: number;
   readonly pingWithoutStreamsMinIntervalMs: number;
   readonly pingWithoutStreamsPermitted: boolean;
   readonly maxPingStrikes: number;
-  /** Pings that no strike caught (a lenient interval): a bucket, refilled at one a second. */
+  /**
+   * Token bucket size for pings that a lenient interval lets through. Refills at one per second.
+   */
   readonly pingBurst: number;
-  /** PRIORITY frames for each opened stream (and one more); then ENHANCE_YOUR_CALM. */
+  /**
+   * PRIORITY frames allowed per opened stream (counting one extra stream). More cause
+   * ENHANCE_YOUR_CALM.
+   */
   readonly priorityFramesPerStream: number;
-  /** WINDOW_UPDATE frames for each opened stream (and one more) and each DATA frame we sent. */
+  /**
+   * WINDOW_UPDATE frames allowed per opened stream (counting one extra stream) and per DATA frame
+   * sent.
+   */
   readonly windowUpdatesPerStream: number;
   readonly windowUpdatesPerDataFrame: number;
-  /** DATA frames in a row without payload or end; then ENHANCE_YOUR_CALM. */
+  /**
+   * Maximum consecutive DATA frames with no payload and no END_STREAM. More cause
+   * ENHANCE_YOUR_CALM.
+   */
   readonly maxEmptyDataFrames: number;
 
-  /** Unsent replies to control frames: stop reading, and close. */
+  /**
+   * Numbers of unsent replies to control frames at which reading pauses and the connection closes.
+   */
   readonly controlRepliesPause: number;
   readonly controlRepliesClose: number;
-  /** Unsent output: stop producing (`send` gives false, reading pauses). */
+  /** Backpressure threshold for unsent output: `send` returns false and reading pauses. */
   readonly maxQueuedOutputBytes: number;
-  /** No output accepted for this long while some waits; then closed. */
+  /** The connection is closed if pending output makes no progress for this long. */
   readonly outputStallTimeoutMs: number;
 
   /**
-   * Receive credit of a stream and of the connection. A larger message gets the credit for its rest
-   * once its length is known and there is memory for it (see receive-credit.ts): so a small window
-   * costs it one round trip, and lets many of them share a connection.
+   * Receive windows of a stream and of the connection. For a larger message, the window is extended
+   * to cover the remainder once its length is known and memory is available (see
+   * receive-credit.ts). A small window therefore costs such a message one round trip and lets many
+   * of them share a connection.
    */
   readonly streamWindowBytes: number;
   readonly connectionWindowBytes: number;
-  /** One received message (flag), checked from its prefix and after inflating; ResourceExhausted. */
+  /**
+   * Maximum size of a received message (flag), checked against its length prefix and after
+   * decompression. Larger messages fail with ResourceExhausted.
+   */
   readonly maxReceiveMessageBytes: number;
-  /** One sent message; Internal for that call. */
+  /** Maximum size of a sent message. A larger one fails the call with Internal. */
   readonly maxSendMessageBytes: number;
-  /** Of a plain HTTP request's body, what its handler has not taken; 413. */
+  /**
+   * Maximum bytes of a plain HTTP request body not yet consumed by the handler. More yield a 413
+   * response.
+   */
   readonly maxHttpBodyBytes: number;
-  /** A request whose message is not complete and that got no byte for this long is failed. */
+  /** A request with an incomplete message fails after receiving no data for this long. */
   readonly requestStallTimeoutMs: number;
   /**
-   * Memory of one connection (half messages, messages of paused calls, unsent output): at a
-   * quarter large messages get their credit one after the other, at the whole the newest incomplete
-   * requests fail (ResourceExhausted) and new streams are refused. By default 8 MiB, or four of the
-   * largest messages where that is more.
+   * Memory limit per connection, covering partial messages, messages of paused calls and unsent
+   * output. At a quarter of the limit, large messages are granted flow-control window one at a
+   * time. At the limit, the newest incomplete requests fail with ResourceExhausted and new streams
+   * are rejected. Defaults to 8 MiB or four maximum-size messages, whichever is larger.
    */
   readonly maxConnectionMemoryBytes: number;
-  /** The same over all connections: refuse streams, then close the largest connection. */
+  /**
+   * Memory limit across all connections. Above it, streams are rejected, then the largest
+   * connection is closed.
+   */
   readonly maxTotalMemoryBytes: number;
 
-  /** From this stream identifier on the connection drains (GOAWAY) so that another is opened. */
+  /** Stream ID at which the connection drains (GOAWAY), so that a new one is opened. */
   readonly maxStreamId: number;
-  /** After this long without a received byte we ping (flag); closed if unanswered in time (flag). */
+  /**
+   * Idle time before we send a ping (flag), and time to wait for a response before closing (flag).
+   */
   readonly keepaliveIntervalMs: number;
   readonly keepaliveTimeoutMs: number;
-  /** Frames and bytes of one connection that are handled before others get their turn. */
+  /** Frames and bytes processed for one connection before yielding to the others. */
   readonly framesPerTurn: number;
   readonly bytesPerTurn: number;
-  /** From GOAWAY after a connection error to the end of the socket. */
+  /** Time from the GOAWAY for a connection error until the socket is closed. */
   readonly closeTimeoutMs: number;
 
-  /** Client role: messages received but not yet taken by the reader of one stream. */
+  /** Client only: maximum messages per stream that are received but not yet read. */
   readonly maxStreamBacklogMessages: number;
-  /** Client role: calls that wait for the peer's concurrent-streams limit; then Unavailable. */
+  /**
+   * Client only: maximum calls queued behind the peer's concurrent stream limit. Further calls fail
+   * with Unavailable.
+   */
   readonly maxWaitingCalls: number;
 }
 
@@ -203,7 +267,7 @@ export const DEFAULT_LIMITS: Http2Limits = {
   maxWaitingCalls: 10_000,
 };
 
-/** The defaults with some replaced; asserts the relations that the code relies on. */
+/** Applies `changes` to the defaults and asserts the constraints that the code relies on. */
 export function completeLimits(changes: Partial<Http2Limits>): Http2Limits {
   const { maxReceiveMessageBytes, maxTotalMemoryBytes } = { ...DEFAULT_LIMITS, ...changes };
   const limits = {

@@ -1,18 +1,18 @@
 /**
- * What one connection takes of the memory of all. Whoever keeps bytes for the peer charges them here
- * and gives them back; at the end of the connection everything that is still charged goes back at
- * once, and after that nothing may be charged.
+ * Tracks one connection's share of the memory budget. Any component that buffers bytes for the peer
+ * charges them here and releases them later. When the connection closes, all remaining charges are
+ * released, and nothing may be charged afterwards.
  *
- * Flow control counts its own bytes (receive-credit.ts, send-flow.ts) and only reports the changes.
- * Counted here are the ones that nobody else counts: input that waits for its rest or its turn, large
- * header lists that open streams keep, and output that the socket was slow to take. Output that
- * leaves at once is never charged.
+ * Flow control counts its own bytes (receive-credit.ts, send-flow.ts) and reports only the changes.
+ * This class counts the remainder: incomplete or not yet parsed input, large header lists retained
+ * by open streams, and output that the socket was slow to accept. Output that is written
+ * immediately is never charged.
  */
 
 import { assert } from "@kvorum/base";
 import type { Http2Stream } from "./stream.ts";
 
-/** Memory of all connections of one server or channel. */
+/** The memory budget shared by all connections of a server or channel. */
 export class MemoryBudget {
   usedBytes = 0;
   readonly limitBytes: number;
@@ -27,11 +27,11 @@ export class MemoryBudget {
 }
 
 export interface MemorySink {
-  /** The memory of all connections together is over its limit. */
+  /** The combined memory of all connections exceeds its limit. */
   memoryExceeded(): void;
 }
 
-/** A header list of this size is part of what a stream costs anyway. */
+/** Header lists up to this size count as fixed per-stream overhead and are not charged. */
 const FREE_HEAD_BYTES = 768;
 
 export class MemoryAccount {
@@ -46,28 +46,28 @@ export class MemoryAccount {
     this.#sink = sink;
   }
 
-  /** Large header lists that open streams keep. */
+  /** Bytes of large header lists retained by open streams. */
   get headBytes(): number {
     return this.#headBytes;
   }
 
-  /** Output in flight that counts as memory, because the socket was slow to take it. */
+  /** In-flight output that is charged because the socket was slow to accept it. */
   get outputBytes(): number {
     return this.#outputBytes;
   }
 
-  /** All connections together keep too much. */
+  /** Whether the combined memory of all connections exceeds the budget. */
   get isBudgetExceeded(): boolean {
     return this.#budget.isExceeded;
   }
 
-  /** The connection keeps this much more or, negative, less. */
+  /** Charges `bytes` to the budget. A negative value releases memory. */
   charge(bytes: number): void {
     this.#budget.usedBytes += bytes;
     if (bytes > 0 && this.#budget.isExceeded) this.#sink.memoryExceeded();
   }
 
-  /** So much input is kept now: bytes that are not parsed, and a header block that goes on. */
+  /** Sets the amount of buffered input: unparsed bytes plus any incomplete header block. */
   setInput(keptBytes: number): void {
     if (keptBytes === this.#inputBytes) return;
     const more = keptBytes - this.#inputBytes;
@@ -75,12 +75,12 @@ export class MemoryAccount {
     this.charge(more);
   }
 
-  /** An open stream keeps its header list. */
+  /** Charges the header list retained by an open stream. */
   chargeHead(stream: Http2Stream, listBytes: number): void {
     if (listBytes > FREE_HEAD_BYTES) this.#changeHead(stream, listBytes);
   }
 
-  /** The stream is closed. */
+  /** Releases the header list charge of a closed stream. */
   returnHead(stream: Http2Stream): void {
     if (stream.headBytes > 0) this.#changeHead(stream, -stream.headBytes);
   }
@@ -91,21 +91,26 @@ export class MemoryAccount {
     this.charge(bytes);
   }
 
-  /** The socket did not take everything at once: all that is in flight counts from now on. */
+  /** Charges all in-flight output after the socket did not accept a write immediately. */
   chargeOutput(inFlightBytes: number): void {
     const more = inFlightBytes - this.#outputBytes;
     this.#outputBytes = inFlightBytes;
     this.charge(more);
   }
 
-  /** The socket took output; if some is still in flight, it is charged when that is slow too. */
+  /**
+   * Releases the output charge after a write completes. Output still in flight is charged again if
+   * it is also delayed.
+   */
   returnOutput(): void {
     if (this.#outputBytes === 0) return;
     this.#budget.usedBytes -= this.#outputBytes;
     this.#outputBytes = 0;
   }
 
-  /** The connection is gone: gives back what is counted here, and `otherBytes` that others counted. */
+  /**
+   * Releases all charges on connection close, including `otherBytes` counted by other components.
+   */
   close(otherBytes: number): void {
     this.#budget.usedBytes -= otherBytes + this.#inputBytes + this.#headBytes + this.#outputBytes;
     this.#inputBytes = 0;

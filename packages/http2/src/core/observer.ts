@@ -1,11 +1,14 @@
 /**
- * What a server or channel tells about itself. Counters are plain numbers that are read at scrape
- * time; events are for what is rare. Observers must not throw.
+ * Instrumentation for a server or channel. Counters are plain numbers read at scrape time; events
+ * report rare occurrences. Observers must not throw.
  */
 
 import type { ErrorCode } from "./protocol.ts";
 
-/** Why a connection or a stream was cut short: one of a closed set, fit for a metric label. */
+/**
+ * The limit that aborted a connection or stream. The set is fixed, so it is suitable as a metric
+ * label.
+ */
 export type LimitName =
   | "connection_memory"
   | "connections"
@@ -35,25 +38,27 @@ export type LimitName =
 
 export interface ConnectionClosedEvent {
   readonly address: string;
-  /** NO_ERROR for an orderly end. */
+  /** NO_ERROR for a graceful close. */
   readonly code: ErrorCode;
   readonly reason: string;
-  /** True when the peer broke the protocol or a limit; false when it or we just left. */
+  /**
+   * True if the peer violated the protocol or a limit; false if either side simply disconnected.
+   */
   readonly isPeerFault: boolean;
 }
 
 export interface Http2Observer {
   connectionOpened?(event: { readonly address: string }): void;
   connectionClosed?(event: ConnectionClosedEvent): void;
-  /** A limit was met; the stream or connection was refused, failed or closed. */
+  /** A limit was reached, and the stream or connection was rejected, failed or closed. */
   limitReached?(event: { readonly limit: LimitName; readonly address: string }): void;
-  /** A bug in this package; the connection was ended, the others go on. */
+  /** A bug in this package closed the connection. Other connections are unaffected. */
   connectionFailed?(event: { readonly address: string; readonly error: unknown }): void;
   /** A handler or one of its callbacks threw; its call was failed with Internal. */
   handlerFailed?(event: { readonly path: string; readonly error: unknown }): void;
   /**
-   * A call of a known route ended, `durationMs` after its headers. Where it is present every call
-   * pays for reading the clock; the counters of the route cost next to nothing.
+   * A call to a known route finished, `durationMs` after its headers arrived. Defining this hook
+   * adds the cost of reading the clock to every call, whereas the route's counters are nearly free.
    */
   callEnded?(event: {
     readonly path: string;
@@ -61,9 +66,9 @@ export interface Http2Observer {
     readonly durationMs: number;
   }): void;
   /**
-   * Unary calls that took longer than `overMs` from their headers to their answer. Where it is
-   * present, every call pays for reading the clock, and each that is not answered at once for a copy
-   * of the first KiB of its request. `overMs` may change.
+   * Reports unary calls that took longer than `overMs` from headers to response. If set, every call
+   * reads the clock, and every call that does not respond synchronously copies the first KiB of its
+   * request. `overMs` may change at run time.
    */
   readonly slowCalls?: {
     readonly overMs: number;
@@ -75,10 +80,12 @@ export interface SlowCall {
   readonly path: string;
   readonly address: string;
   readonly durationMs: number;
-  /** Its length, and what is left of it: the start, or null where no handler got it. */
+  /**
+   * The request's length. `request` holds its retained prefix, or null if no handler received it.
+   */
   readonly requestBytes: number;
   readonly request: Uint8Array | null;
-  /** The answer without its first part (see respondJoined), or null where it failed. */
+  /** The response without its first part (see respondJoined), or null if the call failed. */
   readonly answer: Uint8Array | null;
   readonly answerBytes: number;
 }
@@ -91,7 +98,7 @@ export class Http2Counters {
   streamsOpened = 0;
   streamsReset = 0;
   streamsRefused = 0;
-  /** Message bytes without framing and headers, after inflating and before deflating. */
+  /** Uncompressed message bytes, excluding framing and headers. */
   messageBytesReceived = 0;
   messageBytesSent = 0;
   messagesReceived = 0;

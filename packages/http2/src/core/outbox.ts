@@ -1,4 +1,7 @@
-/** Bytes of one stream that wait for flow control or for room on the socket, in one growing array. */
+/**
+ * Growable buffer for a stream's outgoing bytes that are blocked by flow control or socket
+ * backpressure.
+ */
 
 import { EMPTY_BYTES } from "@kvorum/base";
 import { copyBytes, uninitialized } from "./byte-copy.ts";
@@ -7,19 +10,22 @@ export class Outbox {
   #bytes: Uint8Array = EMPTY_BYTES;
   #start = 0;
   #end = 0;
-  /** What closes our side of the stream once the bytes are gone. */
+  /** How to close the local side of the stream once the buffer is drained. */
   ending: OutboxEnding = null;
-  /** When bytes last left, or the first ones came; for the stall limit. */
+  /** When bytes were last sent or first queued. Used for the stall timeout. */
   progressMs = 0;
 
   get length(): number {
     return this.#end - this.#start;
   }
 
-  /** The bytes are still another's, who waits for them to be gone. */
+  /** True if the bytes are borrowed from a caller that is waiting for them to be sent. */
   isLent = false;
 
-  /** Takes bytes that their owner leaves as they are until they are gone; there must be none yet. */
+  /**
+   * Borrows `bytes` without copying. The outbox must be empty, and the owner must not modify them
+   * until they are sent.
+   */
   lend(bytes: Uint8Array): void {
     this.#bytes = bytes;
     this.#start = 0;
@@ -27,12 +33,15 @@ export class Outbox {
     this.isLent = true;
   }
 
-  /** Copies what is left of lent bytes: their owner does not wait for them any longer. */
+  /** Copies the unsent borrowed bytes, so that their owner no longer has to wait. */
   endLoan(): void {
     if (this.isLent) this.reserve(0);
   }
 
-  /** Makes room and returns where to write: `target[offset...]`; follow with `advance`. */
+  /**
+   * Reserves space and returns the write position, `target[offset...]`. Call `advance` after
+   * writing.
+   */
   reserve(extraBytes: number): { target: Uint8Array; offset: number } {
     const need = this.length + extraBytes;
     if (this.isLent || this.#end + extraBytes > this.#bytes.length) {
@@ -61,5 +70,5 @@ export class Outbox {
   }
 }
 
-/** A trailers block, an empty end, or still open. */
+/** How the stream closes: with trailers, with END_STREAM on DATA ("end"), or not yet (null). */
 export type OutboxEnding = { readonly trailers: Uint8Array } | "end" | null;

@@ -1,14 +1,17 @@
 /**
- * The bytes that one connection wants to send, in one growing array, so that everything answered in
- * a turn leaves in one write. Arrays come from a pool shared by the connections of a server: an
- * idle connection holds none. Whoever appends reserves first, then writes into `bytes` at `length`
- * and advances `length` itself: the hot path pays for no call per field.
+ * A connection's pending output in one growable array, so that all responses of an event-loop
+ * iteration go out in one write. Arrays come from a pool shared by the server's connections, and an
+ * idle connection holds none. To append, callers reserve space, write into `bytes` at `length`, and
+ * advance `length` themselves, which avoids a call per field on the hot path.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
 import { copyBytes, uninitialized } from "./byte-copy.ts";
 
-/** Arrays by size class, from 4 KiB in steps of about four (the second holds a whole frame); larger than 1 MiB are not kept. */
+/**
+ * Size classes, from 4 KiB in steps of about 4x. The second holds a whole frame. Arrays over 1 MiB
+ * are not pooled.
+ */
 const CLASS_BYTES: readonly number[] = [4_096, 17_408, 65_536, 262_144, 1_048_576];
 /** How many arrays of each class the pool keeps: 4 MiB in all classes but the last. */
 const CLASS_KEPT: readonly number[] = [1024, 256, 64, 16, 4];
@@ -16,7 +19,7 @@ const CLASS_KEPT: readonly number[] = [1024, 256, 64, 16, 4];
 export class BufferPool {
   readonly #free: Uint8Array[][] = CLASS_BYTES.map(() => []);
 
-  /** An array of at least `minBytes`, its content arbitrary. */
+  /** Returns an uninitialized array of at least `minBytes`. */
   take(minBytes: number): Uint8Array {
     for (let i = 0; i < CLASS_BYTES.length; i++) {
       if (CLASS_BYTES[i]! >= minBytes) {
@@ -26,7 +29,7 @@ export class BufferPool {
     return uninitialized(minBytes);
   }
 
-  /** Gives back an array that nobody uses any more. */
+  /** Returns an array to the pool. It must no longer be in use. */
   give(bytes: Uint8Array): void {
     const index = CLASS_BYTES.indexOf(bytes.length);
     if (index >= 0 && this.#free[index]!.length < CLASS_KEPT[index]!)
@@ -43,7 +46,7 @@ export class OutputBuffer {
     this.#pool = pool;
   }
 
-  /** Makes room for `extraBytes` at `length`; `bytes` may be another array afterwards. */
+  /** Reserves `extraBytes` at `length`. This may replace `bytes`. */
   reserve(extraBytes: number): void {
     const need = this.length + extraBytes;
     if (need > this.bytes.length) this.#grow(need);
@@ -56,13 +59,16 @@ export class OutputBuffer {
     this.bytes = larger;
   }
 
-  /** Copies some bytes behind the rest. Short ones by hand: a call costs more than thirty bytes. */
+  /**
+   * Appends a copy of `source`. Short inputs use a loop, because a call costs more than copying
+   * thirty bytes.
+   */
   append(source: Uint8Array): void {
     this.reserve(source.length);
     this.length = copyBytes(source, this.bytes, this.length);
   }
 
-  /** Hands the array over; the caller gives it back to the pool once its bytes are written. */
+  /** Transfers the array to the caller, which returns it to the pool once it has been written. */
   take(): Uint8Array {
     const bytes = this.bytes;
     this.bytes = EMPTY_BYTES;
@@ -70,7 +76,7 @@ export class OutputBuffer {
     return bytes;
   }
 
-  /** Gives the array back unsent: the connection is gone. */
+  /** Drops unsent output and returns the array to the pool after the connection is lost. */
   discard(): void {
     if (this.bytes.length > 0) this.#pool.give(this.take());
   }

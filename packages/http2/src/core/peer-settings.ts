@@ -1,9 +1,9 @@
 /**
- * What the peer's SETTINGS say (RFC 9113 section 6.5.2): the range of each value, and its effect on
- * what we send. Values are applied one by one in their order, as RFC 9113 section 6.5.3 asks.
+ * Validates the peer's SETTINGS (RFC 9113 section 6.5.2) and applies them to the sending side.
+ * Values are applied in order, as RFC 9113 section 6.5.3 requires.
  *
- * Table and header-list sizes do not matter to an encoder without a table; the rest is unknown and
- * ignored.
+ * Header table and header list sizes are irrelevant to an encoder without a dynamic table. Unknown
+ * settings are ignored.
  */
 
 import { readUint32 } from "./frame-reader.ts";
@@ -20,13 +20,13 @@ import {
 import type { SendFlow } from "./send-flow.ts";
 import type { Http2Stream } from "./stream.ts";
 
-/** Why the connection has to end. */
+/** A connection error caused by an invalid setting. */
 export interface SettingsFault {
   readonly code: ErrorCode;
   readonly reason: string;
 }
 
-/** Our DATA frames are no larger than this even where the peer would take more. */
+/** Maximum size of DATA frames that we send, even if the peer accepts larger ones. */
 const MAX_SENT_FRAME_BYTES = 65_536;
 const MAX_FRAME_SIZE_SETTING = 0xff_ffff;
 
@@ -38,7 +38,10 @@ export class PeerSettings {
   readonly #sending: SendFlow;
   readonly #streams: ReadonlyMap<number, Http2Stream>;
 
-  /** `isServer` is our role; `streams` are the open ones, whose windows change with the setting. */
+  /**
+   * `isServer` is the local role. `streams` are the open streams, whose windows depend on the
+   * settings.
+   */
   constructor(options: {
     isServer: boolean;
     writer: FrameWriter;
@@ -51,7 +54,7 @@ export class PeerSettings {
     this.#streams = options.streams;
   }
 
-  /** Applies the entries in `buffer[start, end)`, six bytes each, up to the first fault. */
+  /** Applies the six-byte entries in `buffer[start, end)`, stopping at the first error. */
   apply(buffer: Uint8Array, start: number, end: number): SettingsFault | null {
     for (let at = start; at < end; at += 6) {
       const id = (buffer[at]! << 8) | buffer[at + 1]!;

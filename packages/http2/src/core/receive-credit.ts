@@ -1,14 +1,15 @@
 /**
- * Credit for the peer's DATA (RFC 9113 section 5.2), and the memory that it costs us, as one thing:
- * credit is the promise to have memory.
+ * Receive-side flow control (RFC 9113 section 5.2) combined with memory accounting, because
+ * granting window commits us to buffering that many bytes.
  *
- * - Every stream starts with the same small window. What is consumed at once is given back in
- *   halves of the window, so that small messages cost no WINDOW_UPDATE of their own.
- * - A message that is larger gets the credit for its rest as a whole, as soon as its length is
- *   known, but only while all promises fit into a quarter of the connection's memory, or there is
- *   none: the others wait, the oldest first. So any number of large messages on one connection get through one after the other.
- * - The connection's window shrinks as memory fills. When even the first windows of too many
- *   incomplete messages fill it, the newest ones are failed, so that the rest can go on.
+ * - Every stream starts with the same small window. It is replenished in half-window steps as data
+ *   is consumed, so small messages do not each cost a WINDOW_UPDATE.
+ * - Once the length of a larger message is known, it is granted window for its whole remainder (a
+ *   "promise"), provided that all promises fit in a quarter of the connection's memory or no other
+ *   is outstanding. Other messages wait in FIFO order, so any number of large messages on one
+ *   connection complete in turn.
+ * - The connection window shrinks as memory fills. If the initial windows of incomplete messages
+ *   alone fill it, the newest ones are failed so that the others can proceed.
  */
 
 import { assert } from "@kvorum/base";
@@ -18,13 +19,13 @@ import type { Http2Stream } from "./stream.ts";
 export interface CreditSink {
   /** Sends WINDOW_UPDATE; stream 0 is the connection. */
   sendWindowUpdate(streamId: number, increment: number): void;
-  /** The memory of this connection changed by this much. */
+  /** The connection's memory use changed by `bytes`. */
   inboundChanged(bytes: number): void;
-  /** The memory of this connection is full; some streams are going to fail. */
+  /** The connection's memory is full, and some streams are about to be failed. */
   inboundFull(): void;
 }
 
-/** Windows end at 2^31-1; promises stay far below. */
+/** Keeps promises well below the maximum window size of 2^31-1. */
 const MAX_PROMISE_BYTES = 2 ** 30;
 
 export class ReceiveCredit {
@@ -32,15 +33,17 @@ export class ReceiveCredit {
   readonly #sink: CreditSink;
   readonly #halfStream: number;
   readonly #halfConnection: number;
-  /** Received bytes of the connection's window that were not given back. */
+  /** Bytes of the connection window that are used and not yet replenished. */
   #used = 0;
   #inboundBytes = 0;
   #promisedBytes = 0;
   /** Streams that hold memory here, oldest first. */
   readonly #holders = new Set<Http2Stream>();
-  /** Streams whose large message waits for credit, oldest first, and how much they need. */
+  /** Streams whose large message is waiting for window, oldest first, with the bytes they need. */
   readonly #waiting = new Map<Http2Stream, number>();
-  /** Streams that got a promise and still hold their message. At least one may always have one. */
+  /**
+   * Streams that received a promise and still hold their message. At least one is always allowed.
+   */
   readonly #favored = new Set<Http2Stream>();
   #isShedding = false;
 
@@ -56,13 +59,19 @@ export class ReceiveCredit {
     return this.#inboundBytes;
   }
 
-  /** A DATA frame for the connection's window, padding included. False: beyond the window. */
+  /**
+   * Charges a DATA frame, including padding, to the connection window. Returns false if it exceeds
+   * the window.
+   */
   receiveOnConnection(frameBytes: number): boolean {
     this.#used += frameBytes;
     return this.#used <= this.#limits.connectionWindowBytes;
   }
 
-  /** The same for its stream's window. */
+  /**
+   * Charges a DATA frame, including padding, to the stream window. Returns false if it exceeds the
+   * window.
+   */
   receiveOnStream(stream: Http2Stream, frameBytes: number): boolean {
     stream.receiveUsed += frameBytes;
     if (stream.promisedBytes > 0) this.#keepPromise(stream, frameBytes);
@@ -75,13 +84,13 @@ export class ReceiveCredit {
     this.#promisedBytes -= kept;
   }
 
-  /** After each DATA frame was handled: gives back what was consumed. */
+  /** Replenishes the windows for consumed bytes. Call after handling each DATA frame. */
   settle(stream: Http2Stream | null): void {
     if (stream !== null && stream.receiveUsed >= this.#halfStream) this.grantStream(stream);
     if (this.#used >= this.#halfConnection) this.#grantConnection();
   }
 
-  /** Gives the peer back its credit for consumed bytes of this open stream. */
+  /** Replenishes an open stream's window for the bytes consumed. */
   grantStream(stream: Http2Stream): void {
     if (stream.remoteClosed || stream.isPaused || stream.isCollecting) return;
     const grant = stream.receiveUsed - stream.receiveHeld;
@@ -90,12 +99,14 @@ export class ReceiveCredit {
     this.#sink.sendWindowUpdate(stream.id, grant);
   }
 
-  /** What the peer may still send on this stream. */
+  /** Returns how many bytes the peer may still send on the stream. */
   availableFor(stream: Http2Stream): number {
     return this.#limits.streamWindowBytes - stream.receiveUsed;
   }
 
-  /** A message misses this many bytes: makes sure that the peer may send them, sooner or later. */
+  /**
+   * Ensures that the peer is eventually allowed to send the `missingBytes` that complete a message.
+   */
   needs(stream: Http2Stream, missingBytes: number): void {
     const available = this.availableFor(stream);
     if (missingBytes <= available || stream.remoteClosed || this.#waiting.has(stream)) return;
@@ -130,7 +141,7 @@ export class ReceiveCredit {
     const limits = this.#limits;
     const least = 4 * limits.maxFrameBytes;
     if (limits.maxConnectionMemoryBytes - this.#inboundBytes < least && !this.#isShedding) {
-      // So little memory is left that nobody could go on: some have to give way.
+      // Too little memory is left for any stream to make progress, so some must be failed.
       this.#shed();
     }
     const room = limits.maxConnectionMemoryBytes - limits.connectionWindowBytes;
@@ -142,7 +153,7 @@ export class ReceiveCredit {
     }
   }
 
-  /** A stream takes (or, negative, gives back) memory for what it received. */
+  /** Charges memory for a stream's received data. A negative value releases it. */
   charge(stream: Http2Stream, bytes: number): void {
     stream.inboundBytes += bytes;
     this.#inboundBytes += bytes;
@@ -161,7 +172,7 @@ export class ReceiveCredit {
     }
   }
 
-  /** Fails the newest holders until some room is left again. */
+  /** Fails the newest streams that hold memory until some is free again. */
   #shed(): void {
     this.#isShedding = true;
     this.#sink.inboundFull();
@@ -172,7 +183,7 @@ export class ReceiveCredit {
     this.#isShedding = false;
   }
 
-  /** The stream is closed: it waits for nothing, and nothing more comes on it. */
+  /** Drops a closed stream's pending window request and its promise. */
   forget(stream: Http2Stream): void {
     if (this.#waiting.size > 0) this.#waiting.delete(stream);
     if (!this.#favored.delete(stream)) return;
@@ -180,7 +191,7 @@ export class ReceiveCredit {
     if (this.#waiting.size > 0) this.#promiseWaiting();
   }
 
-  /** The connection is gone. Returns the bytes that were still charged. */
+  /** Clears all state on connection close. Returns the bytes that were still charged. */
   clear(): number {
     const rest = this.#inboundBytes;
     this.#inboundBytes = 0;

@@ -1,7 +1,7 @@
 /**
- * What the two ends of a connection do differently: who opens streams, what a reset, a ping or a
- * GOAWAY of the peer means. A connection has one role for its life and calls it; the role holds the
- * connection.
+ * Behavior that differs between client and server: which side opens streams, and how the peer's
+ * resets, pings and GOAWAY are handled. A connection has one role for its lifetime and calls into
+ * it. The role owns the connection.
  */
 
 import type { HeaderList } from "./hpack-decoder.ts";
@@ -9,27 +9,30 @@ import type { Http2Stream } from "./stream.ts";
 
 export interface ConnectionRole {
   readonly isServer: boolean;
-  /** The last of the peer's streams that we looked at, for GOAWAY. */
+  /** ID of the last peer-initiated stream that was processed, for GOAWAY. */
   readonly lastProcessedId: number;
-  /** A keep-alive ping is allowed now. */
+  /** Whether a keepalive ping is currently allowed. */
   readonly mayKeepAlive: boolean;
-  /** True for a stream that was never opened: only HEADERS may name it. */
+  /** Returns true if the stream was never opened. Only HEADERS may refer to such a stream. */
   isIdle(streamId: number): boolean;
   /** A complete header block for a stream that is not open. */
   onNewStream(streamId: number, list: HeaderList, endStream: boolean): void;
-  /** The peer reset a stream, which has heard of it; null: one that both sides had closed. */
+  /**
+   * The peer reset `stream`, which has already been notified. Null means that both sides had
+   * already closed it.
+   */
   onReset(stream: Http2Stream | null): void;
-  /** A stream left the table. */
+  /** A stream was removed from the stream table. */
   onStreamClosed(): void;
   /** SETTINGS were applied. */
   onSettings(): void;
   onPing(): void;
   onDrainPingAcknowledged(): void;
   onGoaway(lastStreamId: number, code: number, debug: string): void;
-  /** Output left: what waited for that may go on. */
+  /** Output has drained, so work blocked on it may resume. */
   onOutputRoom(): void;
-  /** About once a second. */
+  /** Called about once a second. */
   onTick(nowMs: number): void;
-  /** The connection is gone; its open streams have heard of it. */
+  /** The connection has closed. Its open streams have already been notified. */
   onEnd(): void;
 }

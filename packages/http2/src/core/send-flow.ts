@@ -1,10 +1,10 @@
 /**
- * Sending DATA within the peer's windows (RFC 9113 section 5.2). What fits goes straight from the
- * caller's arrays into the output; the rest waits in the stream's outbox and goes on, fairly among
- * streams, when windows grow or the socket catches up.
+ * Send-side flow control (RFC 9113 section 5.2). DATA that fits the peer's windows is copied
+ * straight from the caller's arrays to the output. The remainder is queued in the stream's outbox
+ * and sent, fairly across streams, when windows grow or the socket drains.
  *
- * A stream's window is kept as its difference to the peer's initial window, so that a change of
- * that one costs nothing whatever the number of streams.
+ * A stream's window is stored as a delta from the peer's initial window, so changing the initial
+ * window costs the same for any number of streams.
  */
 
 import { copyBytes } from "./byte-copy.ts";
@@ -23,11 +23,11 @@ import type { Http2Stream } from "./stream.ts";
 export interface SendSink {
   readonly isEnded: boolean;
   readonly nowMs: number;
-  /** Our side of the stream is closed now. */
+  /** The local side of the stream is now closed. */
   onSendingFinished(stream: Http2Stream): void;
-  /** The memory of all outboxes changed by this much. */
+  /** The total size of all outboxes changed by `bytes`. */
   outboxChanged(bytes: number): void;
-  /** Output left: what waited for that may go on. */
+  /** Output has drained, so work blocked on it may resume. */
   onOutputRoom(): void;
 }
 
@@ -38,14 +38,17 @@ export class SendFlow {
   readonly #writer: FrameWriter;
   readonly #sink: SendSink;
   #initialWindow = DEFAULT_WINDOW_BYTES;
-  /** At least the largest `sendDelta` of any open stream. */
+  /** Upper bound on the `sendDelta` of all open streams. */
   #largestDelta = 0;
   #outboxBytes = 0;
-  /** Streams with an outbox, those that wait longest first. */
+  /** Streams with an outbox, longest-waiting first. */
   readonly #blocked = new Set<Http2Stream>();
-  /** Of these, the ones whose own window is open: only the connection or the socket holds them. */
+  /**
+   * Blocked streams whose own window is open. They wait only for the connection window or the
+   * socket.
+   */
   readonly #sendable = new Set<Http2Stream>();
-  /** Streams that were told to wait for room. */
+  /** Streams under backpressure that are waiting for `onRoom`. */
   readonly #wantsRoom = new Set<Http2Stream>();
 
   constructor(options: { limits: Http2Limits; writer: FrameWriter; sink: SendSink }) {
@@ -58,12 +61,12 @@ export class SendFlow {
     return this.#outboxBytes;
   }
 
-  /** The socket is behind: produce no more for it. */
+  /** Whether the socket is backed up, so that no more output should be produced. */
   get isCongested(): boolean {
     return this.#writer.unflushedBytes >= this.#limits.maxQueuedOutputBytes;
   }
 
-  /** So much output waits that requests which would add to it should wait too. */
+  /** Whether so much output is queued that requests producing more should be delayed. */
   get isFull(): boolean {
     const bytes = this.#outboxBytes + this.#writer.unflushedBytes;
     return bytes > this.#limits.maxConnectionMemoryBytes / 2;
@@ -73,14 +76,14 @@ export class SendFlow {
     return this.#initialWindow + stream.sendDelta;
   }
 
-  /** Streams that wait with bytes; for the stall limit. */
+  /** Streams with queued bytes. Used for the stall timeout. */
   get blocked(): ReadonlySet<Http2Stream> {
     return this.#blocked;
   }
 
   // ---- Windows.
 
-  /** WINDOW_UPDATE of the connection. False: beyond 2^31-1. */
+  /** Applies a connection WINDOW_UPDATE. Returns false if the window exceeds 2^31-1. */
   growWindow(increment: number): boolean {
     this.window += increment;
     if (this.window > MAX_INT31) return false;
@@ -88,7 +91,7 @@ export class SendFlow {
     return true;
   }
 
-  /** WINDOW_UPDATE of a stream. False: beyond 2^31-1. */
+  /** Applies a stream WINDOW_UPDATE. Returns false if the window exceeds 2^31-1. */
   growStreamWindow(stream: Http2Stream, increment: number): boolean {
     stream.sendDelta += increment;
     if (stream.sendDelta > this.#largestDelta) this.#largestDelta = stream.sendDelta;
@@ -98,14 +101,14 @@ export class SendFlow {
   }
 
   /**
-   * SETTINGS_INITIAL_WINDOW_SIZE; `pumpSendable` sends what fits now, once the SETTINGS are
-   * acknowledged. False: some stream's window is beyond 2^31-1 now.
+   * Applies SETTINGS_INITIAL_WINDOW_SIZE. After the SETTINGS are acknowledged, `pumpSendable` sends
+   * the data that now fits. Returns false if any stream's window exceeds 2^31-1.
    */
   setInitialWindow(bytes: number, streams: Iterable<Http2Stream>): boolean {
     const grew = bytes > this.#initialWindow;
     this.#initialWindow = bytes;
     if (bytes + this.#largestDelta > MAX_INT31) {
-      // Only where some stream once had a large WINDOW_UPDATE are they looked at one by one.
+      // Streams are scanned only if one of them has had a large WINDOW_UPDATE.
       this.#largestDelta = 0;
       for (const stream of streams) {
         this.#largestDelta = Math.max(this.#largestDelta, stream.sendDelta);
@@ -123,8 +126,8 @@ export class SendFlow {
   // ---- Bytes.
 
   /**
-   * Sends three parts as one, each copied before the return. What one frame can hold leaves in one.
-   * With `endsStream` our side is closed behind it.
+   * Sends the concatenation of three parts, in a single frame if it fits. All parts are copied
+   * before returning. If `endsStream` is true, the local side is closed after the data.
    */
   joined(
     stream: Http2Stream,
@@ -169,7 +172,7 @@ export class SendFlow {
     this.#pump(stream);
   }
 
-  /** More than one frame, straight from its parts. */
+  /** Writes a multi-frame payload directly from its parts. */
   #frames(
     streamId: number,
     parts: readonly Uint8Array[],
@@ -202,7 +205,7 @@ export class SendFlow {
     output.length = offset;
   }
 
-  /** Sends bytes that need not leave in one frame; copied before the return. */
+  /** Sends bytes that may be split across frames. They are copied before returning. */
   raw(stream: Http2Stream, bytes: Uint8Array): void {
     const sent = stream.outbox === null ? this.#sendNow(stream, bytes) : 0;
     const rest = bytes.length - sent;
@@ -215,7 +218,10 @@ export class SendFlow {
     this.#pump(stream);
   }
 
-  /** The same without a copy: while `hasRoom` says no the bytes must stay as they are. */
+  /**
+   * Like `raw`, but without a copy. The caller must not modify `bytes` while `hasRoom` returns
+   * false.
+   */
   lend(stream: Http2Stream, bytes: Uint8Array): void {
     if (stream.outbox !== null) {
       this.raw(stream, bytes);
@@ -228,7 +234,7 @@ export class SendFlow {
     this.#pump(stream);
   }
 
-  /** Frames into the output what windows and socket take now; returns how many bytes that were. */
+  /** Writes as many bytes as the windows and the socket currently allow, and returns that count. */
   #sendNow(stream: Http2Stream, bytes: Uint8Array): number {
     const writer = this.#writer;
     let sent = 0;
@@ -252,7 +258,10 @@ export class SendFlow {
     return sent;
   }
 
-  /** Room for what of so many bytes may leave now: to grow with each frame would copy them again. */
+  /**
+   * Reserves output space for all bytes that can be sent now, because growing per frame would copy
+   * them repeatedly.
+   */
   #reserveFrames(stream: Http2Stream, bytesCount: number): void {
     const writer = this.#writer;
     const max = writer.peerMaxFrameBytes;
@@ -263,7 +272,7 @@ export class SendFlow {
     writer.output.reserve(sendable + FRAME_HEADER_BYTES * Math.ceil(sendable / max));
   }
 
-  /** Closes our side, behind everything sent: with a trailers block or with an empty DATA frame. */
+  /** Closes the local side after all queued data, with trailers or an empty DATA frame. */
   finish(stream: Http2Stream, trailers: Uint8Array | null): void {
     if (stream.outbox === null) this.#end(stream, trailers);
     else stream.outbox.ending = trailers === null ? "end" : { trailers };
@@ -275,7 +284,7 @@ export class SendFlow {
     this.#sink.onSendingFinished(stream);
   }
 
-  // ---- What waits.
+  // ---- Queued data.
 
   #outboxOf(stream: Http2Stream): Outbox {
     if (stream.outbox === null) {
@@ -291,7 +300,7 @@ export class SendFlow {
     this.#sink.outboxChanged(bytes);
   }
 
-  /** Moves waiting bytes of one stream to the output, as far as windows and socket allow. */
+  /** Moves a stream's queued bytes to the output, as far as the windows and the socket allow. */
   #pump(stream: Http2Stream): void {
     const outbox = stream.outbox;
     if (outbox === null) return;
@@ -330,25 +339,28 @@ export class SendFlow {
     if (!this.isFull) this.#sink.onOutputRoom();
   }
 
-  /** Lets the streams send whose own windows are open, the one that waits longest first. */
+  /** Sends queued data of streams whose own window is open, longest-waiting first. */
   pumpSendable(): void {
     let visits = this.#sendable.size;
     for (const stream of this.#sendable) {
       if (visits-- <= 0 || this.window <= 0 || this.isCongested || this.#sink.isEnded) return;
-      // Who is not done goes behind the others.
+      // A stream that does not finish moves to the back of the queue.
       this.#sendable.delete(stream);
       this.#pump(stream);
     }
   }
 
-  /** The socket took output. */
+  /** Called after the socket has accepted output. */
   onWritten(): void {
     if (this.#sendable.size > 0) this.pumpSendable();
     if (this.#wantsRoom.size > 0) this.giveRoom();
     if (!this.isFull) this.#sink.onOutputRoom();
   }
 
-  /** False: the stream is over the output limit; its `onRoom` will be called. */
+  /**
+   * Returns false if the stream is over the output limit, in which case its `onRoom` is called
+   * later.
+   */
   hasRoom(stream: Http2Stream): boolean {
     const waiting = stream.outbox === null ? 0 : stream.outbox.length;
     if (
@@ -363,7 +375,7 @@ export class SendFlow {
     return false;
   }
 
-  /** Tells streams that wait for room, once half of the limit is free. */
+  /** Notifies streams under backpressure once half of the output limit is free. */
   giveRoom(): void {
     const half = this.#limits.maxQueuedOutputBytes / 2;
     let visits = this.#wantsRoom.size;
@@ -376,7 +388,7 @@ export class SendFlow {
     }
   }
 
-  /** The stream is closed: what it still wanted to send is dropped. */
+  /** Drops the queued data of a closed stream. */
   forget(stream: Http2Stream): void {
     if (stream.outbox !== null) {
       this.#changeOutbox(-stream.outbox.length);
@@ -387,7 +399,7 @@ export class SendFlow {
     if (this.#wantsRoom.size > 0) this.#wantsRoom.delete(stream);
   }
 
-  /** The connection is gone. Returns the bytes that were still charged. */
+  /** Clears all state on connection close. Returns the bytes that were still charged. */
   clear(): number {
     const rest = this.#outboxBytes;
     this.#outboxBytes = 0;

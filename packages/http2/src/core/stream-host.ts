@@ -1,4 +1,7 @@
-/** What a stream may ask of its connection: memory, flow control, time, and its own early end. */
+/**
+ * What a stream needs from its connection: memory accounting, flow control, time, and stream
+ * resets.
+ */
 
 import type { FrameWriter } from "./frame-writer.ts";
 import type { Http2Limits } from "./limits.ts";
@@ -20,16 +23,18 @@ export interface StreamHost {
   readonly nowMs: number;
   readonly nowTick: number;
   readonly isEnded: boolean;
-  /** To be called first by whoever acts without input, a timer for one. */
+  /**
+   * Updates the current time. Code not triggered by input, such as a timer, must call this first.
+   */
   setNow(nowMs: number): void;
-  /** A stream took (or, negative, gave back) memory for what it received. */
+  /** Charges memory for a stream's received data. A negative value releases it. */
   chargeInbound(stream: Http2Stream, bytes: number): void;
-  /** Our side of the stream is closed now: everything was written. */
+  /** Marks the local side of the stream as closed after everything has been written. */
   onSendingFinished(stream: Http2Stream): void;
-  /** Resets a stream for a reason of ours. */
+  /** Resets a stream for a local reason. */
   resetStream(stream: Http2Stream, code: ErrorCode): void;
-  /** A limit was met, and something smaller than the connection pays for it. */
+  /** Records that a limit was reached, without closing the connection. */
   countLimit(name: LimitName): void;
-  /** The peer broke a rule on a stream. */
+  /** Handles a protocol violation by the peer on a stream. */
   streamError(stream: Http2Stream, code: ErrorCode, reason: string): void;
 }

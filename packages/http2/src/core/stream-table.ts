@@ -1,7 +1,7 @@
 /**
- * The streams of a connection: the open ones, and those that we closed while the peer may still be
- * sending. Frames for the latter are dropped silently (RFC 9113 section 5.1); only so many of them
- * are remembered. A client takes late frames for any stream before those as well.
+ * A connection's open streams, plus "lingering" streams that we closed while the peer may still be
+ * sending. Frames for lingering streams are silently dropped (RFC 9113 section 5.1). Only a bounded
+ * number of them is tracked; a client also tolerates late frames for any older stream.
  */
 
 import type { Http2Stream } from "./stream.ts";
@@ -10,12 +10,15 @@ const MAX_LINGERING = 1_000;
 
 export class StreamTable {
   readonly open = new Map<number, Http2Stream>();
-  /** Streams opened over the connection's life, refused ones included. */
+  /** Streams opened over the connection's lifetime, including rejected ones. */
   openedCount = 0;
-  /** Our own calls may have run out of time by the thousand: what comes late for them is no fault. */
+  /**
+   * Whether to tolerate late frames for evicted streams. A client's calls may time out by the
+   * thousand, which is not the peer's fault.
+   */
   isForgiving = false;
   readonly #lingering = new Set<number>();
-  /** The highest identifier that was remembered and is not any more. */
+  /** The highest stream ID evicted from the lingering set. */
   #forgottenId = 0;
 
   get size(): number {
@@ -26,12 +29,12 @@ export class StreamTable {
     return this.open.get(id);
   }
 
-  /** Whether this very stream is open, and not another one or none. */
+  /** Returns whether this exact stream object is in the table. */
   holds(stream: Http2Stream): boolean {
     return this.open.get(stream.id) === stream;
   }
 
-  /** Frames for this closed stream may still be under way. */
+  /** Records that frames for this closed stream may still be in flight. */
   linger(id: number): void {
     this.#lingering.add(id);
     if (this.#lingering.size <= MAX_LINGERING) return;
@@ -43,20 +46,23 @@ export class StreamTable {
   }
 
   /**
-   * True when the peer may not know yet that we closed this stream, and its frame is to be dropped.
-   * With `endStream` it was the last one.
+   * Returns true if the frame should be dropped because the peer may not yet know that we closed
+   * the stream. `endStream` marks the stream's last frame.
    */
   dropLingering(id: number, endStream: boolean): boolean {
     if (endStream && this.#lingering.delete(id)) return true;
     return this.#lingering.has(id) || (this.isForgiving && id <= this.#forgottenId);
   }
 
-  /** The peer resets this closed stream. False where it should have known that it is closed. */
+  /**
+   * Handles the peer's reset of a closed stream. Returns false if the peer should have known that
+   * it was closed.
+   */
   endLingering(id: number): boolean {
     return this.#lingering.delete(id);
   }
 
-  /** The connection is gone. Returns the streams that were open. */
+  /** Clears the table on connection close. Returns the streams that were open. */
   clear(): Http2Stream[] {
     const open = [...this.open.values()];
     this.open.clear();

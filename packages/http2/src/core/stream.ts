@@ -1,48 +1,57 @@
 /**
- * One HTTP/2 stream as the connection sees it: its two halves, its windows, and the bytes that wait.
- * What its frames mean is for the classes that extend it: gRPC calls and plain HTTP requests.
+ * The connection-level state of an HTTP/2 stream: both halves, the flow-control windows and queued
+ * bytes. Subclasses interpret the frames as gRPC calls or plain HTTP requests.
  */
 
 import type { HeaderList } from "./hpack-decoder.ts";
 import type { Outbox } from "./outbox.ts";
 
 /**
- * When a peer that sends nothing on its open half is too slow: see `requestStallTimeoutMs`. A server that
- * is about to end waits for none but streams of messages.
+ * When `requestStallTimeoutMs` applies to a peer that sends nothing on its open half. During
+ * shutdown, a server keeps waiting only for message streams.
  */
 export type StallRule = "always" | "mid_message" | "never";
 
 export abstract class Http2Stream {
-  /** Given when the stream is opened; 0 before. */
+  /** Assigned when the stream is opened; 0 until then. */
   id: number;
   readonly stallRule: StallRule;
-  /** The peer sent END_STREAM; we did. */
+  /** Whether END_STREAM was received (`remoteClosed`) or sent (`localClosed`). */
   remoteClosed = false;
   localClosed = false;
-  /** It left the table of streams. */
+  /** True once removed from the stream table. */
   isGone = false;
-  /** Work has begun for it: a protocol error on it ends the connection. */
+  /** True once dispatched. A protocol error on the stream then closes the connection. */
   isHandedOn = false;
-  /** Between the first byte of a message and its last. */
+  /** True while a message is partially received. */
   isMidMessage = false;
-  /** The length of that message is known: it gets credit for its rest, and the stream no other. */
+  /**
+   * True if the partial message's length is known. The stream is then granted window only for its
+   * remainder.
+   */
   isCollecting = false;
-  /** Its reader does not want more now: no credit. */
+  /** True if the reader is paused. The window is not replenished. */
   isPaused = false;
 
-  /** Window for sending, less the peer's initial window: a change of that one costs nothing. */
+  /**
+   * Send window minus the peer's initial window, so that changing the initial window needs no
+   * update here.
+   */
   sendDelta = 0;
-  /** Received bytes for which the peer did not get its credit back. */
+  /** Bytes of the receive window that are used and not yet replenished. */
   receiveUsed = 0;
-  /** Of these, bytes that lie here until the reader resumes: no credit for them. */
+  /**
+   * The part of `receiveUsed` that is buffered until the reader resumes, and is not replenished
+   * before then.
+   */
   receiveHeld = 0;
-  /** Credit beyond the window that a large message got and that it has not used yet. */
+  /** Unused extra window granted to a large message. */
   promisedBytes = 0;
-  /** Memory that the stream holds for what it received. */
+  /** Memory held for received data. */
   inboundBytes = 0;
-  /** Memory of a large header list that the stream keeps. */
+  /** Memory held for a large header list. */
   headBytes = 0;
-  /** Tick of the headers, and of the last received byte. */
+  /** Ticks at which the headers and the most recent byte were received. */
   readonly openedTick: number;
   receivedTick: number;
   outbox: Outbox | null = null;
@@ -56,17 +65,17 @@ export abstract class Http2Stream {
     this.receivedTick = nowTick;
   }
 
-  /** Headers of the peer on the open stream: its trailers, or the head of an answer. */
+  /** Receives headers on an open stream: trailers or response headers. */
   abstract onHeaderList(list: HeaderList, endStream: boolean): void;
-  /** Payload without padding; the view lives until the return. */
+  /** Receives a DATA payload without padding. The view is valid only during the call. */
   abstract onData(buffer: Uint8Array, start: number, end: number, endStream: boolean): void;
   /**
-   * The stream ended before its time and is out of the table already. `reason` is null when the peer
-   * reset it; otherwise the connection is gone, or we reset the stream for the peer's fault.
+   * The stream was aborted and has already been removed from the table. `reason` is null if the
+   * peer reset it. Otherwise the connection closed, or we reset the stream because of a peer error.
    */
   abstract onAborted(code: number, reason: string | null): void;
-  /** There is room to send again, after the stream was told to wait. */
+  /** Backpressure has cleared, and the stream may send again. */
   abstract onRoom(): void;
-  /** The peer's half is incomplete, and memory is short or it takes too long: end the call. */
+  /** Fails a call whose incoming half is incomplete, because of memory pressure or a timeout. */
   abstract giveUp(shortOf: "memory" | "time"): void;
 }

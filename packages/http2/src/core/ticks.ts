@@ -1,4 +1,4 @@
-/** Coarse time for streams: 1/8 seconds, so that the numbers stay small integers for years. */
+/** Coarse stream time in units of 1/8 second, so that values remain small integers for years. */
 
 const TICK_MS = 125;
 
@@ -6,7 +6,7 @@ export function tickAt(nowMs: number): number {
   return Math.floor(nowMs / TICK_MS);
 }
 
-/** The ticks that a duration takes, rounded up. */
+/** Converts a duration to ticks, rounding up. */
 export function ticksOf(ms: number): number {
   return Math.ceil(ms / TICK_MS);
 }

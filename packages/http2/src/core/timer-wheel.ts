@@ -1,10 +1,10 @@
 /**
- * Many coarse timers on one real one: a wheel of lists, so that starting and stopping a timer is a
- * few assignments whatever their number. Deadlines of calls and the time limits of connections use
- * it. A timer fires at most one slot (10 ms) late, and never early.
+ * A timer wheel that multiplexes many coarse timers onto one real timer, with O(1) start and stop.
+ * Used for call deadlines and connection timeouts. A timer fires at most one slot (10 ms) late, and
+ * never early.
  *
- * Only `advance` runs callbacks; the wheel asks its driver for the next call through the Timers
- * port and asks for none while it is empty.
+ * Only `advance` runs callbacks. The wheel schedules the next `advance` through the Timers
+ * interface, and schedules nothing while it is empty.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -12,9 +12,9 @@ import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 const SLOT_MS = 10;
 const SLOTS = 1024;
 
-/** A timer that can be started, moved and stopped any number of times. */
+/** A timer that can be started, rescheduled and stopped any number of times. */
 export abstract class WheelTimer {
-  /** When it fires, on the monotonic clock; meaningful while it is started. */
+  /** Expiry time on the monotonic clock. Valid only while the timer is running. */
   dueMs = 0;
   next: WheelTimer | null = null;
   previous: WheelTimer | null = null;
@@ -29,7 +29,7 @@ export class TimerWheel {
   readonly #timers: Timers;
   readonly #slots: (WheelTimer | null)[] = new Array<WheelTimer | null>(SLOTS).fill(null);
   #count = 0;
-  /** The slot number (not yet taken modulo) up to which everything has fired. */
+  /** The absolute slot number (before the modulo) up to which all timers have fired. */
   #position: number;
   #handle: TimerHandle | null = null;
   #handleDueMs = 0;
@@ -44,12 +44,12 @@ export class TimerWheel {
     return this.#count;
   }
 
-  /** Starts the timer, or moves it when it runs already. */
+  /** Starts the timer, or reschedules it if it is already running. */
   start(timer: WheelTimer, dueMs: number): void {
     if (timer.slot >= 0) this.#unlink(timer);
     else this.#count++;
     timer.dueMs = dueMs;
-    // One slot later than the one that holds the time, so that it never fires early.
+    // Use the slot after the one containing `dueMs`, so that the timer never fires early.
     let position = Math.floor(dueMs / SLOT_MS) + 1;
     const furthest = this.#position + SLOTS - 1;
     if (position <= this.#position) position = this.#position + 1;
@@ -65,7 +65,7 @@ export class TimerWheel {
     this.#count--;
   }
 
-  /** Fires everything that is due. The driver's timer calls this; tests may too. */
+  /** Fires all due timers. Called by the underlying timer and by tests. */
   advance(nowMs: number): void {
     const target = Math.floor(nowMs / SLOT_MS);
     if (target - this.#position > SLOTS) this.#position = target - SLOTS;
@@ -73,8 +73,8 @@ export class TimerWheel {
       this.#position++;
       const slot = this.#position % SLOTS;
       let timer = this.#slots[slot]!;
-      // Whatever is started from here goes to another slot, so the list only gets shorter. A timer
-      // that is far away passes here several times.
+      // Timers started here go to other slots, so this list only shrinks. A timer far in the future
+      // is visited several times.
       while (timer !== null) {
         this.#unlink(timer);
         this.#count--;
@@ -85,7 +85,7 @@ export class TimerWheel {
     }
   }
 
-  /** Stops driving; timers stay where they are but fire no more. */
+  /** Stops the wheel. Pending timers never fire. */
   close(): void {
     this.#handle?.cancel();
     this.#handle = null;

@@ -1,4 +1,4 @@
-/** A bucket of tokens that refills with time: bursts pass, a steady flood does not. */
+/** A token bucket rate limiter. It allows bursts but not a sustained flood. */
 export class TokenBucket {
   readonly #capacity: number;
   readonly #perMs: number;

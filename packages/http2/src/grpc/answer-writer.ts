@@ -1,6 +1,6 @@
 /**
- * How a server answers gRPC calls: response headers, messages, and the status in the trailers. The
- * usual answer, one message with status OK, is written in one go from a template.
+ * Writes gRPC responses: headers, messages, and the status in the trailers. The common case, one
+ * message with status OK, is written in a single step from a template.
  */
 
 import { concatBytes } from "@kvorum/base";
@@ -32,10 +32,13 @@ const GZIP_RESPONSE_BLOCK = encodeHeaderBlock([
 ]);
 const OK_TRAILERS_BLOCK = encodeHeaderBlock([["grpc-status", "0"]]);
 
-/** A status text longer than this is cut: it has to fit into one frame. */
+/** Longer status messages are truncated so that they fit in one frame. */
 const MAX_STATUS_TEXT = 8_192;
 
-/** HEADERS, DATA header and message prefix of an answer, with zeros for what differs. */
+/**
+ * Response template: HEADERS, DATA frame header and message prefix, with the variable fields
+ * zeroed.
+ */
 const DATA_OFFSET = FRAME_HEADER_BYTES + RESPONSE_BLOCK.length;
 const ANSWER_HEAD = buildAnswerHead();
 const ANSWER_TAIL = buildAnswerTail();
@@ -68,18 +71,18 @@ export class AnswerWriter {
     this.#writer = http.writer;
   }
 
-  /** Response headers, when messages follow one by one. */
+  /** Writes the response headers when messages are sent separately. */
   headers(stream: Http2Stream, usesGzip: boolean): void {
     this.#writer.headers(stream.id, usesGzip ? GZIP_RESPONSE_BLOCK : RESPONSE_BLOCK, false);
   }
 
-  /** One message, made of two parts. */
+  /** Writes one message consisting of `head` followed by `body`. */
   message(stream: Http2Stream, isCompressed: boolean, head: Uint8Array, body: Uint8Array): void {
     const prefix = messagePrefix(isCompressed, head.length + body.length);
     this.#http.sending.joined(stream, prefix, head, body, false);
   }
 
-  /** A whole OK answer with one message: headers, message, trailers. */
+  /** Writes a complete OK response: headers, one message and trailers. */
   whole(stream: Http2Stream, head: Uint8Array, body: Uint8Array): void {
     const id = stream.id;
     const sending = this.#http.sending;
@@ -121,7 +124,10 @@ export class AnswerWriter {
     this.#http.onSendingFinished(stream);
   }
 
-  /** The message of an OK answer, not compressed, and the end. The body must stay as it is. */
+  /**
+   * Writes an uncompressed message and the OK trailers. `body` is borrowed and must not be
+   * modified.
+   */
   long(stream: Http2Stream, head: Uint8Array, body: Uint8Array): void {
     const { sending } = this.#http;
     sending.raw(stream, concatBytes([messagePrefix(false, head.length + body.length), head]));
@@ -133,7 +139,10 @@ export class AnswerWriter {
     this.#http.sending.finish(stream, OK_TRAILERS_BLOCK);
   }
 
-  /** Ends a call with another status; before the response headers in one frame. */
+  /**
+   * Finishes a call with a non-OK status. If no headers were sent yet, this is a single-frame
+   * Trailers-Only response.
+   */
   finishFailed(
     stream: Http2Stream,
     failure: { status: number; message: string; headersSent: boolean },
@@ -150,7 +159,7 @@ export class AnswerWriter {
     this.#http.sending.finish(stream, block.take());
   }
 
-  /** Answers a request at once, in one frame and without a stream of its own. */
+  /** Responds to a request immediately in one frame, without creating a stream object. */
   early(streamId: number, answer: EarlyAnswer): void {
     this.#writer.headers(
       streamId,
@@ -164,7 +173,7 @@ export class AnswerWriter {
     );
   }
 
-  /** What grpc-go says to a request that is not gRPC. */
+  /** Sends grpc-go's response to a non-gRPC request. */
   notGrpc(stream: Http2Stream, contentType: string): void {
     const type = quoted(contentType.slice(0, MAX_STATUS_TEXT));
     this.early(stream.id, {

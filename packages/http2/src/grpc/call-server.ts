@@ -1,4 +1,4 @@
-/** What a request needs of the server's end of its connection. */
+/** What a request needs from the server side of its connection. */
 
 import type { SlowCall } from "../core/observer.ts";
 import type { StreamHost } from "../core/stream-host.ts";
@@ -16,7 +16,7 @@ export interface CallServer {
   /** Whether calls are timed. */
   readonly measuresCalls: boolean;
   readonly clockMs: () => number;
-  /** Above which the end of a unary call is worth a report; infinite: of none. */
+  /** Unary calls that take longer than this are reported. Infinity disables reporting. */
   readonly slowCallMs: number;
   reportCallEnd(path: string, status: number, durationMs: number): void;
   reportSlowCall(call: Omit<SlowCall, "address">): void;

@@ -1,6 +1,6 @@
 /**
- * One call of the client: states, deadline, cancel, messages in both directions. Its listener hears
- * messages in order and then exactly one end, whatever happens.
+ * A client call: state, deadline, cancellation, and messages in both directions. The listener
+ * always receives the messages in order, followed by exactly one `onEnd`.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -19,27 +19,30 @@ import { GrpcStatus, quoted } from "./status.ts";
 export interface CallListener {
   /** One message; the view is valid only during the call. */
   onMessage(message: Uint8Array): void;
-  /** The end: null for status OK. Called exactly once, also when the call never began. */
+  /**
+   * Reports completion, with null for status OK. Called exactly once, even if the call never
+   * started.
+   */
   onEnd(error: GrpcError | null): void;
-  /** Room to send again, after `send` gave false. */
+  /** Sending may resume after `send` returned false. */
   onRoom(): void;
 }
 
 export interface CallOptions {
-  /** Names in lower case; values of `-bin` names in base64. */
+  /** Names must be lowercase, and values of `-bin` names base64-encoded. */
   readonly metadata?: Metadata;
   readonly timeoutMs?: number;
 }
 
-/** What a call needs of the client's end of its connection. */
+/** What a call needs from the client side of its connection. */
 export interface CallClient {
   readonly http: StreamHost;
   readonly gzip: Gzip | null;
-  /** Why calls fail that the end of the connection caught. */
+  /** Error message for calls that were in flight when the connection closed. */
   readonly lostText: string;
-  /** The call ends by our will: the server is told, its later frames are dropped. */
+  /** Aborts the call locally. The server is notified, and its later frames are dropped. */
   abandon(call: ClientCall): void;
-  /** The call is over: its stream is closed on both sides. */
+  /** Closes both sides of a finished call's stream. */
   callEnded(call: ClientCall): void;
 }
 
@@ -64,11 +67,11 @@ export class ClientCall extends Http2Stream implements MessageSink {
   readonly options: CallOptions;
   readonly #listener: CallListener;
   isOpen = true;
-  /** Response headers without the trailers, once they came. */
+  /** The response headers (not the trailers), or null until they arrive. */
   responseHead: ResponseHead | null = null;
   trailers: Metadata = [];
   #deadline: CallDeadline | null = null;
-  /** What was sent before the stream could be opened. */
+  /** Messages queued before the stream could be opened. */
   #early: Uint8Array[] | null = null;
   #earlyHalfClose = false;
   #isHalfClosed = false;
@@ -92,7 +95,7 @@ export class ClientCall extends Http2Stream implements MessageSink {
     return this.id !== 0;
   }
 
-  /** The stream has its identifier, and its headers are in the output. */
+  /** Called once the stream has an ID and its headers have been written to the output. */
   opened(): void {
     const early = this.#early;
     this.#early = null;
@@ -110,12 +113,15 @@ export class ClientCall extends Http2Stream implements MessageSink {
 
   // ---- Requests.
 
-  /** Sends a message, copied before the return. False: wait for `onRoom` before the next one. */
+  /**
+   * Sends a message, copying it before returning. If this returns false, wait for `onRoom` before
+   * sending more.
+   */
   send(message: Uint8Array): boolean {
     if (!this.isOpen || this.#isHalfClosed) return false;
     if (!this.#isSendable(message)) return false;
     if (!this.isOpened) {
-      // One message may wait for the stream; `opened` asks for the next one.
+      // Queue one message until the stream opens. `opened` then requests the next.
       (this.#early ??= []).push(message.slice());
       return false;
     }
@@ -130,7 +136,9 @@ export class ClientCall extends Http2Stream implements MessageSink {
     else this.#http.sending.finish(this, null);
   }
 
-  /** The one message of a unary or server-streaming call, and the half-close with it. */
+  /**
+   * Sends the only request message of a unary or server-streaming call and half-closes the stream.
+   */
   sendLast(message: Uint8Array): void {
     if (!this.isOpen || this.#isHalfClosed) return;
     if (!this.#isSendable(message)) return;
@@ -280,9 +288,12 @@ export class ClientCall extends Http2Stream implements MessageSink {
     return null;
   }
 
-  // ---- Flow control of the reader.
+  // ---- Reader flow control.
 
-  /** Bytes that the reader keeps: no credit until `released`. */
+  /**
+   * Marks bytes as buffered by the reader. Their window is not replenished until `released` is
+   * called.
+   */
   hold(bytesCount: number): void {
     this.receiveHeld += bytesCount;
   }
@@ -301,13 +312,13 @@ export class ClientCall extends Http2Stream implements MessageSink {
     if (this.isOpen) this.#http.credit.grantStream(this);
   }
 
-  // ---- Ends.
+  // ---- Completion.
 
   #error(status: number, message: string, isUnprocessed = false): GrpcError {
     return new GrpcError(status, message, { metadata: this.trailers, isUnprocessed });
   }
 
-  /** Ends the call from our side and tells the server. */
+  /** Aborts the call locally and notifies the server. */
   abort(status: number, message: string): void {
     if (!this.isOpen) return;
     const isUnprocessed = !this.isOpened;
@@ -315,12 +326,12 @@ export class ClientCall extends Http2Stream implements MessageSink {
     this.#end(this.#error(status, message, isUnprocessed));
   }
 
-  /** The user does not want it any more. */
+  /** Cancels the call at the application's request. */
   cancel(): void {
     this.abort(GrpcStatus.Canceled, "context canceled");
   }
 
-  /** The call cannot be made on this connection. */
+  /** Fails a call that cannot be made on this connection, marking it as unprocessed. */
   failUnsent(message: string): void {
     this.#end(this.#error(GrpcStatus.Unavailable, message, true));
   }
@@ -368,7 +379,7 @@ export class ClientCall extends Http2Stream implements MessageSink {
   }
 }
 
-/** RFC 9113 error codes of a reset, as gRPC maps them. */
+/** Maps RST_STREAM error codes (RFC 9113) to gRPC status codes. */
 const RESET_STATUS: ReadonlyMap<number, number> = new Map<number, number>([
   [ErrorCode.NO_ERROR, GrpcStatus.Internal],
   [ErrorCode.PROTOCOL_ERROR, GrpcStatus.Internal],

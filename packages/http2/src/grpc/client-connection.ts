@@ -1,6 +1,6 @@
 /**
- * The client role: opens streams for calls, respects the server's limit of concurrent ones, and
- * tells calls what a GOAWAY or the end of the connection means for them.
+ * The client role. Opens streams for calls, respects the server's concurrent stream limit, and
+ * fails the affected calls on GOAWAY or connection close.
  */
 
 import { type ConnectionOptions, Http2Connection } from "../core/connection.ts";
@@ -26,15 +26,15 @@ export interface ClientConnectionOptions extends ConnectionOptions {
   readonly scheme: "http" | "https";
   readonly userAgent: string;
   readonly gzip: Gzip | null;
-  /** Keep-alive pings also while no call is open. */
+  /** Whether to send keepalive pings even if no call is open. */
   readonly keepaliveWithoutCalls: boolean;
-  /** The server's first SETTINGS came: it speaks HTTP/2. */
+  /** Called on the server's first SETTINGS frame, which confirms that it speaks HTTP/2. */
   readonly onReady: () => void;
 }
 
-/** Header blocks kept by path. */
+/** Maximum number of request header blocks cached by path. */
 const MAX_CACHED_PATHS = 256;
-/** Names that calls may not set: they belong to the protocol. */
+/** Header names reserved by the protocol, which calls may not set. */
 const RESERVED_NAMES: ReadonlySet<string> = new Set(["content-type", "te", "user-agent"]);
 
 export class ClientConnection implements ConnectionRole, CallClient {
@@ -44,11 +44,11 @@ export class ClientConnection implements ConnectionRole, CallClient {
   readonly #options: ClientConnectionOptions;
   readonly #blocks = new Map<string, Uint8Array>();
   readonly #writer = new HeaderBlockWriter();
-  /** Calls that wait for the server's limit of concurrent streams. */
+  /** Calls queued because of the server's concurrent stream limit. */
   readonly #waiting = new Set<ClientCall>();
   #nextId = 1;
   #isReady = false;
-  /** The server said that it is going away. */
+  /** True once the server has sent GOAWAY. */
   #isDraining = false;
   #goawayText: string | null = null;
 
@@ -69,12 +69,12 @@ export class ClientConnection implements ConnectionRole, CallClient {
     this.http.open(settings);
   }
 
-  /** New calls may be made. */
+  /** Whether new calls can be started. */
   get isUsable(): boolean {
     return !this.http.isEnded && !this.#isDraining && this.#nextId < this.http.limits.maxStreamId;
   }
 
-  /** Why calls fail that the end of the connection caught. */
+  /** Error message for calls that were in flight when the connection closed. */
   get lostText(): string {
     if (this.#goawayText !== null) return this.#goawayText;
     if (this.http.endReason === "closed by the peer") return "error reading from server: EOF";
@@ -87,7 +87,7 @@ export class ClientConnection implements ConnectionRole, CallClient {
 
   // ---- Calls.
 
-  /** Begins a call. Without a usable connection the listener hears of it before the return. */
+  /** Starts a call. If the connection is not usable, the listener is notified synchronously. */
   call(path: string, options: CallOptions, listener: CallListener): ClientCall {
     const call = new ClientCall(this, path, options, listener);
     const badField = options.metadata?.find(([name, value]) => !isAllowedField(name, value));
@@ -166,7 +166,7 @@ export class ClientConnection implements ConnectionRole, CallClient {
     else http.resetStream(call, ErrorCode.NO_ERROR);
   }
 
-  /** Ends every call: the user closes the channel. */
+  /** Cancels all calls when the application closes the channel. */
   closeCalls(message: string): void {
     const calls = [...this.#waiting, ...(this.http.streams.open.values() as Iterable<ClientCall>)];
     for (const call of calls) call.abort(GrpcStatus.Canceled, message);
@@ -185,7 +185,7 @@ export class ClientConnection implements ConnectionRole, CallClient {
     }
   }
 
-  // ---- What the server does.
+  // ---- Events from the server.
 
   isIdle(id: number): boolean {
     return (id & 1) === 0 || id >= this.#nextId;
@@ -207,7 +207,7 @@ export class ClientConnection implements ConnectionRole, CallClient {
   }
 
   onReset(_stream: Http2Stream | null): void {
-    // A server that answers early resets what it does not want to read: that is no fault.
+    // Not an error: a server that responds early resets the stream to stop the rest of the request.
   }
 
   onStreamClosed(): void {
@@ -233,7 +233,7 @@ export class ClientConnection implements ConnectionRole, CallClient {
     for (const call of [...this.#waiting]) call.failUnsent("the server is going away");
     for (const stream of [...http.streams.open.values()]) {
       if (stream.id <= lastStreamId) continue;
-      // The server says that it did not and will not look at these.
+      // The server has not processed these streams and never will.
       stream.remoteClosed = true;
       http.closeStream(stream);
       (stream as ClientCall).failUnsent("the server is going away");

@@ -1,8 +1,11 @@
-/** The one compression of the gRPC protocol that we speak, as a port: the core has no zlib. */
+/**
+ * Interface to gzip, the only supported gRPC compression. It is injected so that the core does not
+ * depend on zlib.
+ */
 export interface Gzip {
   /**
-   * The inflated bytes; null when they would be more than `maxBytes` (nothing larger is ever
-   * allocated). Throws when the input is not gzip.
+   * Returns the decompressed bytes, or null if they would exceed `maxBytes`. Never allocates more
+   * than that. Throws if the input is not gzip.
    */
   inflate(bytes: Uint8Array, maxBytes: number): Uint8Array | null;
   deflate(bytes: Uint8Array): Uint8Array;

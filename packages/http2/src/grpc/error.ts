@@ -1,4 +1,4 @@
-/** How a call of the client failed. */
+/** The error of a failed client call. */
 
 import type { Metadata } from "./metadata.ts";
 
@@ -6,11 +6,11 @@ export class GrpcError extends Error {
   override readonly name = "GrpcError";
   /** A gRPC status code, never 0. */
   readonly status: number;
-  /** Trailers of the answer, where there was one. */
+  /** The response trailers, if any. */
   readonly metadata: Metadata;
   /**
-   * True when the server certainly did not handle the request: it never left, was refused, or came
-   * after the server's GOAWAY. Only then may a call that changes something be repeated blindly.
+   * True if the server definitely did not process the request: it was never sent, was refused, or
+   * came after the server's GOAWAY. Only then is it unconditionally safe to retry a mutating call.
    */
   readonly isUnprocessed: boolean;
 

@@ -1,8 +1,9 @@
 /**
- * How many handlers run at once for one connection. Requests beyond that wait, and beyond a second
- * limit they are refused. Calls that take longer than `runningHandlerMs` wait for something themselves
- * and give their slots back when there are no others. A canceled call keeps its slot until its handler
- * ends, at most for `canceledHandlerHoldMs`, so that canceling does not make room for more work.
+ * Limits the number of concurrent handlers per connection. Excess requests are queued, and rejected
+ * if the queue is full. Calls that run longer than `runningHandlerMs` are assumed to be blocked and
+ * release their slots when no others are free. A canceled call keeps its slot until its handler
+ * finishes, for at most `canceledHandlerHoldMs`, so that a client cannot start more work by
+ * canceling.
  */
 
 import { assert } from "@kvorum/base";
@@ -13,7 +14,7 @@ import type { StreamHost } from "../core/stream-host.ts";
 /** A call that needs a handler. */
 export interface HandledCall extends Http2Stream {
   readonly isOpen: boolean;
-  /** The handler counts among the running ones. */
+  /** Whether the call's handler counts as running. */
   holdsSlot: boolean;
   /** When the call was canceled. */
   readonly canceledMs: number;
@@ -34,10 +35,10 @@ export class HandlerSlots {
   readonly #waiting: WaitingCall[] = [];
   #waitingStart = 0;
   #isRunningWaiting = false;
-  /** Canceled calls whose handlers did not end yet, oldest first. */
+  /** Canceled calls whose handlers have not finished, oldest first. */
   readonly #held: HandledCall[] = [];
 
-  /** `glitch` is told of each refused request. */
+  /** `glitch` is called for each rejected request. */
   constructor(http: StreamHost, glitch: () => void) {
     this.#http = http;
     this.#glitch = glitch;
@@ -47,7 +48,9 @@ export class HandlerSlots {
     return this.#running;
   }
 
-  /** Calls the handler, or lets the request wait for one. Copies the view unless it is owned. */
+  /**
+   * Runs the handler or queues the request. A queued request is copied unless `isOwned` is true.
+   */
   dispatch(call: HandledCall, request: Uint8Array, isOwned: boolean): void {
     const http = this.#http;
     if (this.#running < http.limits.maxRunningHandlers && !http.sending.isFull) {
@@ -71,14 +74,14 @@ export class HandlerSlots {
     this.reclaim(http.limits.canceledHandlerHoldMs);
   }
 
-  /** A handler has ended. */
+  /** Releases the slot of a finished handler. */
   release(): void {
     this.#running--;
     assert(this.#running >= 0, "handler ended twice");
     this.runWaiting();
   }
 
-  /** Runs waiting requests while there are slots and room for their answers. */
+  /** Runs queued requests while slots are free and the output is not full. */
   runWaiting(): void {
     if (this.#waitingStart >= this.#waiting.length) return;
     const http = this.#http;
@@ -107,12 +110,12 @@ export class HandlerSlots {
     this.#isRunningWaiting = false;
   }
 
-  /** A canceled call keeps its slot until its handler ends. */
+  /** Tracks a canceled call, which keeps its slot until its handler finishes. */
   hold(call: HandledCall): void {
     this.#held.push(call);
   }
 
-  /** Takes back slots whose handlers did not end within `holdMs` of the cancel. */
+  /** Reclaims slots whose handlers did not finish within `holdMs` of cancellation. */
   reclaim(holdMs: number): void {
     let done = 0;
     for (const call of this.#held) {
@@ -122,7 +125,7 @@ export class HandlerSlots {
     for (const call of this.#held.splice(0, done)) call.releaseSlot();
   }
 
-  /** The connection is gone. */
+  /** Drops all queued and held calls on connection close. */
   clear(): void {
     this.#waiting.length = 0;
     this.#waitingStart = 0;

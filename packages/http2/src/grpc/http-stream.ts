@@ -1,8 +1,8 @@
 /**
- * A plain HTTP request on an HTTP/2 connection. gRPC clients never send one; under TLS, where ALPN
- * chose h2, the server's HTTP handlers (health, metrics, gateway) are reached this way. The handler is
- * called when the head is in, and takes the body as it comes; without a handler the request gets
- * grpc-go's 415.
+ * A plain HTTP request on an HTTP/2 connection. gRPC clients never send one, but this is how the
+ * server's HTTP handlers (health, metrics, gateway) are reached over TLS when ALPN selects h2. The
+ * handler is called once the headers have arrived and reads the body as a stream. Without a
+ * handler, the request gets grpc-go's 415 response.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -16,51 +16,63 @@ import type { Metadata } from "./metadata.ts";
 import type { RequestHead } from "./request-head.ts";
 import type { CancelReason, Peer } from "./routes.ts";
 
-/** Gets the body of a request. */
+/** Receives a request body. */
 export interface HttpBodyReader {
-  /** A piece of it; the bytes may be kept. */
+  /** Receives a chunk of the body, which may be retained. */
   onChunk(chunk: Uint8Array): void;
-  /** It is complete. */
+  /** Called when the body is complete. */
   onEnd(): void;
 }
 
-/** One plain HTTP request and the way to answer it. */
+/** A plain HTTP request with methods to respond to it. */
 export interface HttpCall {
   readonly method: string;
-  /** As sent: path and query. */
+  /** The path and query, as sent. */
   readonly path: string;
   readonly authority: string;
   readonly scheme: string;
   readonly headers: Metadata;
   readonly peer: Peer;
   readonly isOpen: boolean;
-  /** Output that the client has not taken yet. */
+  /** Output that the client has not accepted yet. */
   readonly bufferedBytes: number;
-  /** The first value of a header (lower case). */
+  /** Returns the first value of a header. `name` must be lowercase. */
   header(name: string): string | undefined;
-  /** Delivers the body, what has come of it at once. Without it the client can send one window. */
+  /**
+   * Starts delivering the body; buffered data is delivered synchronously. Until this is called, the
+   * client can send only one flow-control window.
+   */
   readBody(reader: HttpBodyReader): void;
   pauseBody(): void;
   resumeBody(): void;
-  /** When the request ends without the handler's answer; at once where it has already. */
+  /**
+   * Registers a callback for when the request is aborted before the handler completes its response.
+   * It runs immediately if that has already happened.
+   */
   onCancel(callback: (reason: CancelReason) => void): void;
-  /** Answers at once. Names in lower case; no connection-specific ones. */
+  /** Sends a complete response. Header names must be lowercase and not connection-specific. */
   respond(status: number, headers: Metadata, body: Uint8Array): void;
-  /** Answers in parts: head, any number of writes, end. */
+  /** Starts a streamed response. Follow with any number of `write` calls, then `end`. */
   writeHead(status: number, headers: Metadata): void;
-  /** Copied before the return. False: over the output limit, wait for onDrain. */
+  /**
+   * Copies `bytes` before returning. Returns false if over the output limit; wait for `onDrain`.
+   */
   write(bytes: Uint8Array): boolean;
   onDrain(callback: () => void): void;
   end(): void;
-  /** Cuts the answer, so that the client sees that it is not whole; calls what `onCancel` was given. */
+  /**
+   * Resets the stream so that the client sees that the response is incomplete. Runs the `onCancel`
+   * callback.
+   */
   reset(): void;
 }
 
 export type HttpHandler = (call: HttpCall) => void;
 
 /**
- * Bytes. A body that is announced and no larger is in before the handler is called: curl 7 loses an
- * answer that comes while it still sends. Well below the window of a stream, so that it can be in.
+ * A body with a content-length up to this size is received in full before the handler is called,
+ * because curl 7 loses a response that arrives while it is still sending. Well below the stream
+ * window, so that the whole body can arrive.
  */
 const AWAITED_BODY_BYTES = 32 << 10;
 
@@ -69,14 +81,14 @@ export class HttpStream extends Http2Stream implements HttpCall {
   readonly #http: StreamHost;
   readonly #head: RequestHead;
   readonly #handler: HttpHandler | null;
-  /** Of the body, what its reader has not taken. */
+  /** Body chunks that the reader has not consumed yet. */
   #parts: Uint8Array[] = [];
   #bodyBytes = 0;
   #reader: HttpBodyReader | null = null;
   #isDelivering = false;
   /**
-   * The handler was called. Not `isHandedOn`: behind a proxy the requests of many clients share a
-   * connection, and a mistake in one of them must not end the others.
+   * Whether the handler has been called. Separate from `isHandedOn`: behind a proxy, many clients
+   * share a connection, and an error in one request must not abort the others.
    */
   #isHandled = false;
   #isEndTold = false;
@@ -87,7 +99,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
   isOpen = true;
 
   constructor(server: CallServer, id: number, head: RequestHead, handler: HttpHandler | null) {
-    // A handler that has been called knows how long it waits for the rest of a body.
+    // Once called, the handler is responsible for timing out the rest of the body.
     const isAwaited = handler === null || isSmall(head.contentLength);
     super(id, isAwaited ? "always" : "never", server.http.nowTick);
     this.#server = server;
@@ -128,7 +140,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
     return this.#head.value(name);
   }
 
-  /** The head is in, and the stream in the table. */
+  /** Called once the headers have arrived and the stream is in the table. */
   begin(): void {
     if (this.#handler === null) {
       if (this.remoteClosed) this.#refuse();
@@ -193,7 +205,9 @@ export class HttpStream extends Http2Stream implements HttpCall {
     if (this.isOpen && !this.isPaused) this.#http.credit.grantStream(this);
   }
 
-  /** Gives the reader what it wants, and the end once it has all. */
+  /**
+   * Delivers buffered chunks while the reader is not paused, then `onEnd` if the body is complete.
+   */
   #deliver(): void {
     const reader = this.#reader;
     if (reader === null || this.#isDelivering) return;
@@ -212,7 +226,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
     this.#isDelivering = false;
   }
 
-  /** A mistake of the handler ends its request alone. */
+  /** Runs handler code so that an exception fails only this request. */
   #guarded(action: () => void): void {
     try {
       action();
@@ -222,7 +236,10 @@ export class HttpStream extends Http2Stream implements HttpCall {
     }
   }
 
-  /** Ends the request in the handler's place, which is told. */
+  /**
+   * Responds with `status`, or resets the stream if headers were already sent, and notifies the
+   * handler.
+   */
   #answerOrCut(status: number): void {
     if (this.#headSent) this.reset();
     else if (this.isOpen) {
@@ -320,7 +337,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
   }
 }
 
-/** Negative where nothing is announced. */
+/** `contentLength` is negative if the header is absent. */
 function isSmall(contentLength: number): boolean {
   return contentLength > 0 && contentLength <= AWAITED_BODY_BYTES;
 }

@@ -17,7 +17,10 @@ const FIRST_ASSEMBLY_BYTES = 512;
 
 const prefix = new Uint8Array(PREFIX_BYTES);
 
-/** The prefix of a message, valid until the next call: to be copied at once. */
+/**
+ * Returns a message prefix in a shared array that is valid only until the next call. Copy it
+ * immediately.
+ */
 export function messagePrefix(isCompressed: boolean, messageBytes: number): Uint8Array {
   prefix[0] = isCompressed ? 1 : 0;
   prefix[1] = messageBytes >>> 24;
@@ -44,18 +47,18 @@ export function isOneMessage(buffer: Uint8Array, start: number, end: number): bo
 export interface MessageSink {
   readonly maxMessageBytes: number;
   /**
-   * One complete message, still compressed when the flag says so; false stops the parsing. Unless
-   * `isOwned` the view is valid only during the call.
+   * Receives one complete message, still compressed if `isCompressed` is true. Return false to stop
+   * parsing. Unless `isOwned` is true, the view is valid only during the call.
    */
   onFramedMessage(view: Uint8Array, isCompressed: boolean, isOwned: boolean): boolean;
-  /** The prefix announces too much, or its flag is neither 0 nor 1. */
+  /** The prefix declares an oversized message, or its flag is neither 0 nor 1. */
   onBadPrefix(flag: number, messageBytes: number): void;
 }
 
 /**
- * Cuts the data of one stream into messages. A message that lies in one DATA frame is handed on as a
- * view; others are collected in an array that grows with what really came, not with what the prefix
- * promises.
+ * Splits a stream's data into messages. A message contained in one DATA frame is delivered as a
+ * view. Others are assembled in an array that grows with the data actually received, not with the
+ * declared length.
  */
 export class MessageReader {
   readonly #stream: Http2Stream;
@@ -63,10 +66,10 @@ export class MessageReader {
   readonly #sink: MessageSink;
   #assembly: Uint8Array | null = null;
   #assembled = 0;
-  /** Length of the message that is being collected; -1 between messages. */
+  /** Length of the message being assembled; -1 between messages. */
   #messageBytes = -1;
   #isCompressed = false;
-  /** Prefix bytes seen, when a prefix was cut. */
+  /** Bytes received so far of a prefix that spans frames. */
   #prefixSeen = 0;
 
   constructor(stream: Http2Stream, http: StreamHost, sink: MessageSink) {
@@ -134,12 +137,16 @@ export class MessageReader {
     }
   }
 
-  /** False: there was no memory for it, and the call is failed already. */
+  /**
+   * Appends to the message being assembled. Returns false if memory ran out, in which case the call
+   * has already failed.
+   */
   #collect(buffer: Uint8Array, start: number, part: number): boolean {
     const need = this.#assembled + part;
     const old = this.#assembly;
     if (old === null || need > old.length) {
-      // No more than the peer has credit for; all of it once that credit was given on purpose.
+      // Allocate no more than the peer's window allows, but all of that if it was promised for this
+      // message.
       const reachable = need + this.#http.credit.availableFor(this.#stream);
       const doubled = Math.max(need, 2 * (old?.length ?? 0), FIRST_ASSEMBLY_BYTES);
       const wanted = this.#stream.promisedBytes > 0 ? reachable : Math.min(doubled, reachable);
@@ -154,7 +161,7 @@ export class MessageReader {
     return true;
   }
 
-  /** Forgets what is collected, and gives its memory back. */
+  /** Discards the partial message and releases its memory. */
   drop(): void {
     const kept = this.#messageBytes >= 0 ? (this.#assembly?.length ?? 0) : 0;
     this.#assembly = null;

@@ -1,6 +1,6 @@
 /**
- * A request's header list, checked (RFC 9113 section 8.3.1 and 8.2.2) and read once as gRPC or as
- * plain HTTP. Read-only and shared by all calls whose header block was the same.
+ * Request headers, validated (RFC 9113 section 8.3.1 and 8.2.2) and parsed once as gRPC or plain
+ * HTTP. Read-only and shared by all calls with an identical header block.
  */
 
 import {
@@ -23,7 +23,7 @@ import { decodeBinaryMetadata } from "./metadata.ts";
 import type { GrpcRoutes, Route } from "./routes.ts";
 import { GrpcStatus, parseGrpcTimeout, quoted } from "./status.ts";
 
-/** A refusal that needs no handler: an HTTP status and a gRPC status. */
+/** A rejection sent without running a handler, with an HTTP status and a gRPC status. */
 export interface EarlyAnswer {
   readonly httpStatus: number;
   readonly grpcStatus: number;
@@ -36,32 +36,32 @@ export class RequestHead {
   authority = "";
   path = "";
   contentType = "";
-  /** `content-type` says gRPC. */
+  /** Whether `content-type` indicates gRPC. */
   isGrpc = false;
-  /** `grpc-timeout`, as it came in milliseconds; null for none. */
+  /** `grpc-timeout` in milliseconds, or null if absent. */
   timeoutMs: number | null = null;
   /** `grpc-encoding`; empty for none or identity. */
   encoding = "";
   acceptsGzip = false;
-  /** -1 without one. */
+  /** -1 if absent. */
   contentLength = -1;
-  /** Ordinary fields, `host` and protocol fields included. */
+  /** All fields except pseudo-headers, including `host` and protocol fields. */
   readonly fields: HeaderField[] = [];
   /** The method, when the request is gRPC and its path is known. */
   route: Route | null = null;
-  /** Set when the request is answered without a handler. */
+  /** Set if the request is rejected without running a handler. */
   earlyAnswer: EarlyAnswer | null = null;
   /** Set when the request is malformed: a stream error of type PROTOCOL_ERROR. */
   malformed: string | null = null;
 
-  /** The first value of this name. */
+  /** Returns the first value of the header `name`. */
   value(name: string): string | undefined {
     for (const field of this.fields) if (field.name === name) return field.value;
     return undefined;
   }
 }
 
-/** Reads a list as a request. `routes` decides about gRPC paths. */
+/** Parses a header list as a request, resolving gRPC paths with `routes`. */
 export function parseRequestHead(list: HeaderList, routes: GrpcRoutes): RequestHead {
   const head = new RequestHead();
   let pseudoSeen = 0;

@@ -1,4 +1,4 @@
-/** A response's header list, or its trailers, read as gRPC. Read-only, shared by equal blocks. */
+/** Response headers or trailers parsed as gRPC. Read-only and shared between identical blocks. */
 
 import {
   type HeaderField,
@@ -19,7 +19,7 @@ export class ResponseHead {
   httpStatus = 0;
   contentType = "";
   encoding = "";
-  /** -1 without one. */
+  /** -1 if absent. */
   grpcStatus = -1;
   grpcMessage = "";
   malformed: string | null = null;
@@ -92,7 +92,7 @@ const HTTP_TO_GRPC: ReadonlyMap<number, number> = new Map([
   [504, GrpcStatus.Unavailable],
 ]);
 
-/** What is wrong with a response that is not gRPC; null when it is one. */
+/** Returns the status and message for a non-gRPC response, or null for a gRPC response. */
 export function nonGrpcFailure(head: ResponseHead): { status: number; message: string } | null {
   if (isGrpcContentType(head.contentType) && (head.httpStatus === 200 || head.grpcStatus >= 0)) {
     return null;

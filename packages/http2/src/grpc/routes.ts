@@ -1,27 +1,28 @@
 /**
- * Path to handler, and the interfaces that handlers are written against. The JSON gateway
- * implements the same interfaces, so that a handler does not know how it was reached.
+ * Maps paths to handlers and defines the interfaces that handlers use. The JSON gateway implements
+ * the same interfaces, so handlers are independent of the transport.
  */
 
 import { assert } from "@kvorum/base";
 import { GRPC_STATUS_COUNT, GrpcStatus, quoted } from "./status.ts";
 
-/** What every handler sees of its call. */
+/** Call properties available to every handler. */
 export interface CallContext {
-  /** `/package.Service/Method`, as routed; authorize by this and nothing else. */
+  /** The routed `/package.Service/Method`. Base authorization on this path only. */
   readonly path: string;
-  /** The first value of a metadata name (lower case). */
+  /** Returns the first value of a metadata key. `name` must be lowercase. */
   metadata(name: string): string | undefined;
-  /** The client's timeout in milliseconds from arrival; null without one. */
+  /** The client's timeout in milliseconds from arrival, or null if there is none. */
   readonly deadlineMs: number | null;
   readonly peer: Peer;
   /**
-   * Registers the one callback that runs, at most once, when the call ends before its answer: reset
-   * by the client, its deadline passed, or the connection gone. Work for the call must stop then.
-   * A handler that does not register must answer in any case, or its slot is held for a while.
+   * Registers the single cancellation callback. It runs at most once, if the client resets the
+   * call, the deadline expires or the connection closes before the response. Work on the call must
+   * then stop. A handler that does not register one must always respond, or its slot stays occupied
+   * for some time.
    */
   onCancel(callback: (reason: CancelReason) => void): void;
-  /** False after an answer, a cancel or a close: answering then does nothing. */
+  /** False after a response, cancellation or close. Responding then has no effect. */
   readonly isOpen: boolean;
 }
 
@@ -29,54 +30,64 @@ export type CancelReason = "canceled" | "deadline" | "closed";
 
 export interface Peer {
   readonly address: string;
-  /** Common name of the verified client certificate, "" where it has none; null without one. */
+  /**
+   * Common name of the verified client certificate: "" if it has none, null if there is no
+   * certificate.
+   */
   readonly tlsCommonName: string | null;
 }
 
-/** One request, one answer. Exactly one of the answering methods counts. */
+/** A call with one request and one response. Only one of the response methods takes effect. */
 export interface UnaryCall extends CallContext {
-  /** Answers OK. The bytes are copied out before the return. */
+  /** Responds with status OK. `message` is copied before returning. */
   respond(message: Uint8Array): void;
   /**
-   * Answers OK with one message that is made of two parts. The second must stay as it is: a long one
-   * leaves piece by piece, as the client takes it.
+   * Responds with status OK and one message consisting of `head` followed by `body`. `body` must
+   * not be modified afterwards, because a large one is sent in chunks as the client reads it.
    */
   respondJoined(head: Uint8Array, body: Uint8Array): void;
   /**
-   * Begins to answer OK with one message of `messageBytes` that comes in parts, so that it need not
-   * lie in memory whole. The call stays open until `respondPart` has brought them all; `fail` still
-   * ends it with an error, which tells the client that the message is incomplete.
+   * Starts an OK response whose single message of `messageBytes` is supplied in parts, so that it
+   * need not be fully in memory. The call stays open until `respondPart` has supplied all bytes.
+   * `fail` can still finish it with an error, which signals to the client that the message is
+   * incomplete.
    */
   respondInParts(messageBytes: number): void;
   /**
-   * The next part. False: wait for `onDrain`, and leave its bytes as they are until then or until
-   * the call has ended; or that was the last part, which is copied.
+   * Sends the next part. If this returns false, wait for `onDrain`, and do not modify `part` until
+   * then or until the call finishes. Also returns false for the last part, which is copied.
    */
   respondPart(part: Uint8Array): boolean;
-  /** Registers the callback that runs each time after `respondPart` gave false for lack of room. */
+  /**
+   * Registers the callback that runs when sending may resume after `respondPart` returned false due
+   * to backpressure.
+   */
   onDrain(callback: () => void): void;
-  /** Answers with a status other than OK. */
+  /** Responds with a non-OK status. */
   fail(status: number, message: string): void;
 }
 
-/** Any number of messages in both directions. */
+/** A call with any number of messages in both directions. */
 export interface StreamCall extends CallContext {
   /** Registers the callback for messages; each view is valid only during the callback. */
   onMessage(callback: (message: Uint8Array) => void): void;
   onHalfClose(callback: () => void): void;
-  /** Sends a message, copied before the return. False: over the output limit, wait for onDrain. */
+  /**
+   * Sends a message, copying it before returning. Returns false if over the output limit; wait for
+   * `onDrain`.
+   */
   send(message: Uint8Array): boolean;
   sendJoined(head: Uint8Array, body: Uint8Array): boolean;
-  /** Registers the callback that runs each time after `send` gave false and there is room again. */
+  /** Registers the callback that runs whenever sending may resume after `send` returned false. */
   onDrain(callback: () => void): void;
-  /** Bytes sent but not yet taken by the peer's flow control. */
+  /** Bytes queued because of the peer's flow control. */
   readonly bufferedBytes: number;
-  /** Stops delivering and granting credit. */
+  /** Stops delivering messages and replenishing the flow-control window. */
   pauseReading(): void;
   resumeReading(): void;
-  /** Ends the call with OK, behind everything sent. */
+  /** Finishes the call with status OK after all queued messages. */
   end(): void;
-  /** Ends the call with another status, behind everything sent. */
+  /** Finishes the call with a non-OK status after all queued messages. */
   fail(status: number, message: string): void;
 }
 
@@ -95,7 +106,7 @@ export class Route {
   readonly unaryHandler: UnaryHandler | null;
   readonly serverStreamHandler: ServerStreamHandler | null;
   readonly bidiStreamHandler: BidiStreamHandler | null;
-  /** Calls begun; calls ended by status; messages in and out. */
+  /** Counts of calls started, calls finished by status, and messages received and sent. */
   started = 0;
   readonly handled: number[] = new Array<number>(GRPC_STATUS_COUNT).fill(0);
   messagesReceived = 0;
@@ -119,17 +130,19 @@ export class Route {
   }
 }
 
-/** The methods that a server knows. Complete it before the first connection. */
+/** A server's method table. Register all methods before the first connection. */
 export class GrpcRoutes {
   readonly #routes = new Map<string, Route>();
   readonly #services = new Set<string>();
 
-  /** The request view is valid only during the handler's call. */
+  /** Registers a unary method. The request view is valid only until the handler returns. */
   unary(path: string, handler: UnaryHandler): void {
     this.#add(new Route(path, { unary: handler }));
   }
 
-  /** The request view is valid only during the handler's call. */
+  /**
+   * Registers a server-streaming method. The request view is valid only until the handler returns.
+   */
   serverStream(path: string, handler: ServerStreamHandler): void {
     this.#add(new Route(path, { serverStream: handler }));
   }
@@ -147,7 +160,9 @@ export class GrpcRoutes {
     return this.#routes.values();
   }
 
-  /** Why `find` knows no such path: always Unimplemented, with grpc-go's texts. */
+  /**
+   * Returns the failure for an unknown path: always Unimplemented, with grpc-go's error messages.
+   */
   unknownPathFailure(path: string): { status: number; message: string } {
     const separator = path.lastIndexOf("/");
     if (!path.startsWith("/") || separator < 1) {

@@ -1,10 +1,10 @@
 /**
- * One gRPC call on the server: its request collected, its handler called, its answer written. The
- * object is the call that the handler sees; it is never used again for another one, so that a
- * late answer to a canceled call can reach nobody else.
+ * A server-side gRPC call: collects the request, runs the handler and writes the response. The
+ * handler receives this object as its call. Instances are never reused, so a late response to a
+ * canceled call cannot reach another client.
  *
- * A handler's slot is freed when the handler ends: with its answer, or when it was told of the
- * cancel through `onCancel`. One that does neither keeps its slot for `canceledHandlerHoldMs`.
+ * A handler's slot is released when it responds or is notified of cancellation through `onCancel`.
+ * Otherwise the slot is held for `canceledHandlerHoldMs`.
  */
 
 import { assert, concatBytes, EMPTY_BYTES } from "@kvorum/base";
@@ -27,16 +27,16 @@ import type { RequestHead } from "./request-head.ts";
 import type { CancelReason, Peer, Route, StreamCall, UnaryCall } from "./routes.ts";
 import { GrpcStatus } from "./status.ts";
 
-/** An answer whose body is longer is neither copied nor compressed in one go. */
+/** Response bodies longer than this are neither copied in one step nor compressed. */
 const LONG_BODY_BYTES = 256 * 1024;
 
-/** What only some calls need. */
+/** State that only some calls need, allocated lazily. */
 class Callbacks {
   cancel: ((reason: CancelReason) => void) | null = null;
   message: ((message: Uint8Array) => void) | null = null;
   halfClose: (() => void) | null = null;
   drain: (() => void) | null = null;
-  /** Messages that came while nobody read. */
+  /** Messages received while the handler was not reading. */
   readonly inbox: Uint8Array[] = [];
   isDelivering = false;
   wasHalfCloseTold = false;
@@ -68,13 +68,13 @@ export class ServerCall
   canceledMs = 0;
   #startedMs = 0;
   #headersSent = false;
-  /** Of a message that is answered in parts, the bytes still to come. */
+  /** Remaining bytes of a response message that is sent in parts. */
   #awaitedBytes = 0;
-  /** Only for messages that are not alone in their frame. */
+  /** Created only if the request is not a single message in a single frame. */
   #reader: MessageReader | null = null;
   /** The request of a unary or server-streaming call, until its handler is called. */
   #request: Uint8Array | null = null;
-  /** For the report of a slow call: its request, or the start of it, and the request's length. */
+  /** The request (or its prefix) and its length, kept for slow-call reporting. */
   #noted: Uint8Array | null = null;
   #notedBytes = 0;
   #dataBytes = 0;
@@ -109,7 +109,10 @@ export class ServerCall
     return this.#server.peer;
   }
 
-  /** A stream call that was answered has no other end where its client wants no more. */
+  /**
+   * True for a bidirectional call that has started responding. A reset is then the client's only
+   * way to finish it.
+   */
   get endsByReset(): boolean {
     return this.route.isBidi && this.#headersSent;
   }
@@ -125,7 +128,7 @@ export class ServerCall
 
   // ---- Request.
 
-  /** The headers are in the table of streams. */
+  /** Starts the call once its stream is in the stream table. */
   begin(): void {
     this.route.started++;
     if (this.#server.measuresCalls) this.#startedMs = this.#server.clockMs();
@@ -165,7 +168,7 @@ export class ServerCall
       this.#dataBytes += end - start;
       if (!this.#isLengthRight(endStream)) return;
     }
-    // The usual case: one DATA frame that holds the whole message and ends the stream.
+    // Fast path: a single DATA frame holds the whole message and ends the stream.
     if (
       endStream &&
       !this.isHandedOn &&
@@ -257,7 +260,7 @@ export class ServerCall
     return null;
   }
 
-  /** The client closed its half. */
+  /** Handles the client's half-close. */
   #onRequestEnd(): void {
     if (this.isMidMessage) {
       this.#reader?.drop();
@@ -291,7 +294,7 @@ export class ServerCall
     } catch (error) {
       this.#onHandlerError(error);
     }
-    // The view ends here; the call may still be long.
+    // The view becomes invalid on return, but the call may last much longer.
     if (isNoted && this.isOpen) this.#noted = request.slice(0, MAX_NOTED_REQUEST_BYTES);
   }
 
@@ -301,7 +304,7 @@ export class ServerCall
     this.releaseSlot();
   }
 
-  // ---- Reading of a stream call.
+  // ---- Reading on streaming calls.
 
   onMessage(callback: (message: Uint8Array) => void): void {
     const callbacks = this.#callbacksOfCall;
@@ -384,7 +387,7 @@ export class ServerCall
     }
   }
 
-  // ---- Answers.
+  // ---- Responses.
 
   respond(message: Uint8Array): void {
     this.respondJoined(EMPTY_BYTES, message.length > LONG_BODY_BYTES ? message.slice() : message);
@@ -419,7 +422,7 @@ export class ServerCall
     this.#countSent(messageBytes);
     this.#sendHeaders();
     this.#awaitedBytes = messageBytes;
-    // Never compressed: its length has to be known now.
+    // Never compressed, because the length must be known now.
     this.#http.sending.raw(this, messagePrefix(false, messageBytes));
   }
 
@@ -518,9 +521,9 @@ export class ServerCall
     this.#server.answers.headers(this, this.#usesGzip);
   }
 
-  // ---- Ends.
+  // ---- Completion.
 
-  /** Books the end of the call; afterwards nothing but its bytes is left. */
+  /** Records the call's completion and releases everything except its queued output. */
   #finish(status: number, answer: Uint8Array | null = null, answerBytes = 0): void {
     this.isOpen = false;
     if (this.#deadline !== null) {
@@ -528,7 +531,7 @@ export class ServerCall
       this.#deadline = null;
     }
     this.#dropRequest();
-    // The handler may fill the memory of its last part with an answer to somebody else.
+    // The handler may reuse the buffer of its last part for another client's response.
     this.outbox?.endLoan();
     this.route.handled[status < this.route.handled.length ? status : GrpcStatus.Unknown]!++;
     if (this.#server.measuresCalls) {
@@ -562,7 +565,7 @@ export class ServerCall
     callbacks.inbox.length = 0;
   }
 
-  /** Ends the call without an answer of its handler. */
+  /** Finishes the call without a response from its handler. */
   #cancel(reason: CancelReason): void {
     if (!this.isOpen) return;
     this.#finish(reason === "deadline" ? GrpcStatus.DeadlineExceeded : GrpcStatus.Canceled);

@@ -1,7 +1,7 @@
 /**
- * The server's end of a connection (RFC 9113 sections 5.1.1 and 6.8, gRPC over HTTP/2): which new
- * streams count, what a request's headers become, how patient we are with resets and pings, and the
- * drain at the end.
+ * The server role of a connection (RFC 9113 sections 5.1.1 and 6.8, gRPC over HTTP/2). Validates
+ * new streams, turns request headers into calls, enforces reset and ping limits, and drains the
+ * connection on shutdown.
  */
 
 import { ClientPatience } from "../core/client-patience.ts";
@@ -36,13 +36,16 @@ export interface ServerConnectionOptions extends ConnectionOptions {
   readonly peer: Peer;
   readonly gzip: Gzip | null;
   readonly observer: Http2Observer;
-  /** Monotonic, for the times of calls: `nowMs` is that of the last input or tick. */
+  /** Monotonic clock for timing calls. `nowMs` is only the time of the last input or tick. */
   readonly clockMs: () => number;
-  /** Takes requests that are not gRPC; null: they get 415, as from grpc-go. */
+  /** Handles non-gRPC requests. If null, they get a 415 response, as in grpc-go. */
   readonly onHttpRequest: HttpHandler | null;
 }
 
-/** A client that does not answer the ping of a drain is taken to have seen the GOAWAY by then. */
+/**
+ * A client that has not acknowledged the drain ping by this time is assumed to have seen the
+ * GOAWAY.
+ */
 const DRAIN_PING_TIMEOUT_MS = 1_000;
 
 export class ServerConnection implements ConnectionRole, CallServer {
@@ -55,19 +58,19 @@ export class ServerConnection implements ConnectionRole, CallServer {
   readonly handlers: HandlerSlots;
   readonly measuresCalls: boolean;
   readonly clockMs: () => number;
-  /** From our GOAWAY on, or the client's. */
+  /** True once either side has sent GOAWAY. */
   isDraining = false;
 
   readonly #routes: GrpcRoutes;
   readonly #observer: Http2Observer;
   readonly #onHttpRequest: HttpHandler | null;
   readonly #patience: ClientPatience;
-  /** Resets of streams that were closed already. */
+  /** Number of resets received for already closed streams. */
   #lateResets = 0;
   #highestId = -1;
-  /** Every odd identifier from here to the highest was opened. */
+  /** Every odd stream ID from this one to the highest has been opened. */
   #contiguousFrom = 1;
-  /** Streams above this one came after our last GOAWAY and are dropped. */
+  /** Streams with a higher ID arrived after our final GOAWAY and are dropped. */
   #lastAcceptedId = MAX_INT31;
   #drainSinceMs = 0;
   #isFinalGoawaySent = false;
@@ -154,7 +157,10 @@ export class ServerConnection implements ConnectionRole, CallServer {
     if (id >= limits.maxStreamId && !this.isDraining) this.drain();
   }
 
-  /** Section 5.1.1: identifiers of clients are odd and grow. False: these headers open nothing. */
+  /**
+   * Checks that client stream IDs are odd and increasing (section 5.1.1). Returns false if these
+   * headers do not open a stream.
+   */
   #isNextStream(id: number, endStream: boolean): boolean {
     const http = this.http;
     if ((id & 1) === 0) {
@@ -173,12 +179,12 @@ export class ServerConnection implements ConnectionRole, CallServer {
     if (id !== this.#highestId + 2) this.#contiguousFrom = id;
     this.#highestId = id;
     if (id <= this.#lastAcceptedId) return true;
-    // It crossed our GOAWAY: the client knows that it was not handled.
+    // The request crossed our GOAWAY in flight, so the client knows that it was not processed.
     if (!endStream) http.streams.linger(id);
     return false;
   }
 
-  /** Resets a stream that never began; nothing was done for it. */
+  /** Resets a new stream without processing it. */
   #refuse(id: number, endStream: boolean, code: ErrorCode): void {
     const http = this.http;
     http.streams.openedCount++;
@@ -188,7 +194,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
     http.glitch();
   }
 
-  /** Answers a request that needs no stream. */
+  /** Responds to a request without creating a stream object. */
   #answerEarly(id: number, endStream: boolean, answer: EarlyAnswer): void {
     const http = this.http;
     http.streams.openedCount++;
@@ -222,7 +228,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
 
   onReset(stream: Http2Stream | null): void {
     if (stream === null) {
-      // Each stream may have one that crossed its answer, as where calls run out of time.
+      // Allow one reset per stream to cross its response in flight, as happens when calls time out.
       if (++this.#lateResets > this.http.streams.openedCount) this.http.glitch();
       return;
     }
@@ -248,11 +254,11 @@ export class ServerConnection implements ConnectionRole, CallServer {
 
   onSettings(): void {}
 
-  // ---- Draining and the end.
+  // ---- Draining and shutdown.
 
   /**
-   * Announces the end: streams that the client opened until it hears of it are still served, then
-   * the connection ends. See `onDrainPingAcknowledged`.
+   * Starts a graceful shutdown. Streams that the client opens before it receives the GOAWAY are
+   * still served, then the connection closes. See `onDrainPingAcknowledged`.
    */
   drain(): void {
     const http = this.http;
@@ -267,7 +273,10 @@ export class ServerConnection implements ConnectionRole, CallServer {
     http.writer.ping(0, DRAIN_PING);
   }
 
-  /** The client has seen the first GOAWAY: the second one names the last stream that counts. */
+  /**
+   * The client has seen the first GOAWAY. Sends the second, which carries the last accepted stream
+   * ID.
+   */
   onDrainPingAcknowledged(): void {
     if (!this.isDraining || this.#isFinalGoawaySent) return;
     this.#isFinalGoawaySent = true;
@@ -282,7 +291,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   onGoaway(_lastStreamId: number, code: number, debug: string): void {
-    // A client that says goodbye opens no more streams; what is open goes on.
+    // A client that sends GOAWAY opens no more streams. Open streams continue.
     this.isDraining = true;
     this.#isFinalGoawaySent = true;
     if (code !== ErrorCode.NO_ERROR) this.http.endReason = `peer: code ${code} ${debug}`;
@@ -297,7 +306,10 @@ export class ServerConnection implements ConnectionRole, CallServer {
     }
   }
 
-  /** Calls that wait must not keep back others, among which may be the one that they wait for. */
+  /**
+   * Releases the slots of blocked calls, which could otherwise hold up the very call that they are
+   * waiting for.
+   */
   #releaseLongCalls(): void {
     const { limits, nowTick, streams } = this.http;
     if (this.handlers.running < limits.maxRunningHandlers) return;

@@ -1,6 +1,5 @@
 /**
- * gRPC status codes and the text forms of the gRPC-over-HTTP/2 protocol: percent-encoded messages
- * and timeouts.
+ * gRPC status codes, and the header encodings of gRPC over HTTP/2 for status messages and timeouts.
  */
 
 import { GrpcStatus } from "@kvorum/base";
@@ -11,7 +10,10 @@ export const GRPC_STATUS_COUNT = 17;
 
 const HEX = "0123456789ABCDEF";
 
-/** The header value of `grpc-message`: UTF-8, with all but printable ASCII and '%' escaped. */
+/**
+ * Encodes a `grpc-message` value as UTF-8, percent-encoding '%' and all bytes outside printable
+ * ASCII.
+ */
 export function encodeGrpcMessage(message: string): string {
   let isPlain = true;
   for (let i = 0; i < message.length && isPlain; i++) {
@@ -31,7 +33,10 @@ export function encodeGrpcMessage(message: string): string {
   return text;
 }
 
-/** The inverse; a '%' that begins no escape stays as it is, as the protocol asks. */
+/**
+ * Decodes a `grpc-message` value. A '%' that does not start a valid escape is kept, as the protocol
+ * requires.
+ */
 export function decodeGrpcMessage(value: string): string {
   if (!value.includes("%")) return Buffer.from(value, "latin1").toString("utf8");
   const bytes = new Uint8Array(value.length);
@@ -60,7 +65,9 @@ const UNIT_MS: ReadonlyMap<string, number> = new Map([
   ["n", 1e-6],
 ]);
 
-/** Milliseconds of a `grpc-timeout` value, or the text that says what is wrong with it. */
+/**
+ * Parses a `grpc-timeout` value. Returns milliseconds, or an error message if the value is invalid.
+ */
 export function parseGrpcTimeout(value: string): number | string {
   if (value.length < 2) return `transport: timeout string is too short: ${quoted(value)}`;
   if (value.length > 9) return `transport: timeout string is too long: ${quoted(value)}`;
@@ -79,7 +86,7 @@ export function parseGrpcTimeout(value: string): number | string {
   return amount * unitMs;
 }
 
-/** The `grpc-timeout` value for some milliseconds: at most eight digits, rounded up. */
+/** Formats milliseconds as a `grpc-timeout` value of at most eight digits, rounding up. */
 export function encodeGrpcTimeout(timeoutMs: number): string {
   if (timeoutMs <= 0) return "0n";
   const micros = Math.ceil(timeoutMs * 1000);
@@ -91,7 +98,7 @@ export function encodeGrpcTimeout(timeoutMs: number): string {
   return `${Math.min(99_999_999, Math.ceil(timeoutMs / 3_600_000))}H`;
 }
 
-/** Quoted as Go's %q does for the bytes that may stand in a header value. */
+/** Quotes a string like Go's %q, for the bytes that can appear in a header value. */
 export function quoted(value: string): string {
   let text = '"';
   for (let i = 0; i < value.length; i++) {

@@ -1,8 +1,8 @@
 /**
- * The gRPC client: one connection to one server. Failover, retries and reconnecting belong to
- * whoever holds the channel; `closed` and `isUsable` tell when it is time.
+ * The gRPC client: one connection to one server. The channel's owner handles failover, retries and
+ * reconnection, based on `closed` and `isUsable`.
  *
- * All calls made in one turn of the event loop leave in one write.
+ * All calls made in one event-loop iteration are sent in a single write.
  */
 
 import { type LookupFunction, connect as netConnect, type Socket } from "node:net";
@@ -32,19 +32,19 @@ export interface ChannelOptions {
   readonly host?: string;
   readonly port?: number;
   readonly path?: string;
-  /** Finds the addresses of the host; node's own unless given. */
+  /** Resolves the host name. Defaults to Node's resolver. */
   readonly lookup?: LookupFunction;
   /** Absent for a plaintext connection. */
   readonly tls?: TlsSettings;
   /** The `:authority` header; by default host and port. */
   readonly authority?: string;
-  /** For the whole way to the server's first SETTINGS; default 5000, 0 = none. */
+  /** Time allowed until the server's first SETTINGS. Defaults to 5000; 0 disables the timeout. */
   readonly connectTimeoutMs?: number;
   /** Ping after this long without a received byte; default never. */
   readonly keepaliveIntervalMs?: number;
-  /** The connection is given up when a ping is not answered; default 20 000. */
+  /** The connection is closed if a ping gets no response within this time. Defaults to 20,000. */
   readonly keepaliveTimeoutMs?: number;
-  /** Ping also while no call is open; servers may object. Default false. */
+  /** Whether to ping even if no call is open, which servers may reject. Defaults to false. */
   readonly keepaliveWithoutCalls?: boolean;
   readonly userAgent?: string;
   readonly limits?: Partial<Http2Limits>;
@@ -58,13 +58,16 @@ export interface UnaryOptions extends CallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-/** How a channel ended; `error` is null after `close()`. */
+/** Why a channel closed. */
 export interface ChannelEnd {
   readonly reason: string;
   readonly code: ErrorCode;
 }
 
-/** What a client does differently: it trusts the server with memory, and pings only when asked. */
+/**
+ * Client overrides of the default limits. A client trusts the server with its memory and pings only
+ * if configured to.
+ */
 const CHANNEL_LIMITS: Partial<Http2Limits> = {
   maxReceiveMessageBytes: 0x7fff_ffff,
   maxConnectionMemoryBytes: 2 ** 33,
@@ -84,7 +87,7 @@ const DEFAULT_CONNECT_TIMEOUT_MS = 5_000;
 
 export class GrpcChannel {
   readonly counters = new Http2Counters();
-  /** Settles when the connection is gone and all its calls have ended. Never rejects. */
+  /** Resolves when the connection has closed and all its calls have finished. Never rejects. */
   readonly closed: Promise<ChannelEnd>;
   readonly #link: SocketLink;
   readonly #connection: ClientConnection;
@@ -153,8 +156,8 @@ export class GrpcChannel {
   }
 
   /**
-   * Connects and waits until the server showed that it speaks HTTP/2. Rejects with GrpcError
-   * (Unavailable; DeadlineExceeded after the timeout; Cancelled by the signal).
+   * Connects and waits for the server's first SETTINGS. Rejects with a GrpcError: Unavailable,
+   * DeadlineExceeded on timeout, or Canceled if the signal aborts.
    */
   static connect(options: ChannelOptions): Promise<GrpcChannel> {
     return new Promise((resolve, reject) => new ConnectAttempt(options, resolve, reject));
@@ -165,22 +168,24 @@ export class GrpcChannel {
     return new GrpcChannel(socket, options, onReady);
   }
 
-  /** New calls may be made; false from GOAWAY or the end on. */
+  /** Whether new calls can be started. False after GOAWAY or close. */
   get isUsable(): boolean {
     return this.#connection.isUsable;
   }
 
-  /** Grows whenever bytes come from the server, whatever they are: a sign of life. */
+  /** Increases whenever any data arrives from the server. Useful as a liveness signal. */
   get receivedCount(): number {
     return this.#receivedCount;
   }
 
-  /** Calls that are open or wait to be. */
+  /** Number of open or queued calls. */
   get callsCount(): number {
     return this.#connection.http.streams.size + this.#connection.waitingCallsCount;
   }
 
-  /** One request, one answer. The request is copied before the return; the answer is the caller's. */
+  /**
+   * Makes a unary call. The request is copied before returning, and the caller owns the response.
+   */
   unary(path: string, request: Uint8Array, options: UnaryOptions = {}): Promise<Uint8Array> {
     return new Promise((resolve, reject) => {
       const exchange = new UnaryExchange(this.#copier, resolve, reject);
@@ -208,7 +213,9 @@ export class GrpcChannel {
     return this.#connection.call(path, options, listener);
   }
 
-  /** Ends all calls (Cancelled) and the connection. Resolves when the socket is closed. */
+  /**
+   * Fails all calls with Canceled and closes the connection. Resolves when the socket is closed.
+   */
   async close(): Promise<void> {
     this.#connection.closeCalls("grpc: the client connection is closing");
     this.#connection.http.end(ErrorCode.NO_ERROR, "closed", false);
@@ -220,7 +227,7 @@ export class GrpcChannel {
   }
 }
 
-/** From nothing to a channel: dial, handshake, first SETTINGS, against one timer. */
+/** Establishes a channel: dial, handshake and first SETTINGS, all under one timeout. */
 class ConnectAttempt {
   readonly #options: ChannelOptions;
   readonly #resolve: (channel: GrpcChannel) => void;
@@ -308,7 +315,7 @@ class ConnectAttempt {
   }
 }
 
-/** Collects the one answer of a unary call. */
+/** Collects the single response of a unary call. */
 class UnaryExchange implements CallListener {
   readonly #resolve: (answer: Uint8Array) => void;
   readonly #reject: (error: GrpcError) => void;
@@ -369,8 +376,8 @@ class UnaryExchange implements CallListener {
 /**
  * A streaming call. Read it either with `for await` or with `onMessage` and `onEnd`, not both.
  *
- * The iterator's buffer is bounded by the stream's window: bytes that were not taken give the
- * server no new credit. Leaving the loop early cancels the call; a failed call throws GrpcError.
+ * The iterator's buffer is bounded by the stream's flow-control window, which is not replenished
+ * for unread bytes. Leaving the loop early cancels the call. A failed call throws GrpcError.
  */
 export class ClientStream implements AsyncIterable<Uint8Array> {
   #call!: ClientCall;
@@ -386,7 +393,7 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
   #drainCallback: (() => void) | null = null;
   #wake: (() => void) | null = null;
 
-  /** @internal What the connection core reports to. */
+  /** @internal Receives events from the connection core. */
   readonly listener: CallListener = {
     onMessage: (message) => this.#onMessage(message),
     onEnd: (error) => this.#onEnd(error),
@@ -411,27 +418,30 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
     signal.addEventListener("abort", this.#onAbort, { once: true });
   }
 
-  /** False after the end of the call. */
+  /** False once the call has finished. */
   get isOpen(): boolean {
     return !this.#isEnded;
   }
 
-  /** Bytes sent but not yet taken by the server's flow control. */
+  /** Bytes queued because of the server's flow control. */
   get bufferedBytes(): number {
     return this.#call.bufferedBytes;
   }
 
-  /** Metadata of the response headers; null before they came. */
+  /** Metadata from the response headers, or null until they arrive. */
   get headers(): Metadata | null {
     return this.#call.responseHead?.metadata ?? null;
   }
 
-  /** Metadata of the trailers, after the end. */
+  /** Metadata from the trailers, available once the call has finished. */
   get trailers(): Metadata {
     return this.#call.trailers;
   }
 
-  /** Sends a message, copied before the return. False: over the limit or ended; see `onDrain`. */
+  /**
+   * Sends a message, copying it before returning. Returns false if over the output limit or
+   * finished; see `onDrain`.
+   */
   send(message: Uint8Array): boolean {
     return this.#call.send(message);
   }
@@ -453,19 +463,22 @@ export class ClientStream implements AsyncIterable<Uint8Array> {
     this.#drainCallback = callback;
   }
 
-  /** Each view is valid only during the callback. */
+  /** Registers the message callback. Each view is valid only during the callback. */
   onMessage(callback: (message: Uint8Array) => void): void {
     this.#messageCallback = callback;
     while (this.#inboxStart < this.#inbox.length) callback(this.#take());
   }
 
-  /** Called once, with null for status OK; at once when the call has ended already. */
+  /**
+   * Registers a callback that runs once on completion, with null for status OK. It runs immediately
+   * if the call has already finished.
+   */
   onEnd(callback: (error: GrpcError | null) => void): void {
     this.#endCallback = callback;
     if (this.#isEnded) callback(this.#error);
   }
 
-  /** Stops granting credit to the server; what is under way still arrives. */
+  /** Stops replenishing the flow-control window. Data in flight still arrives. */
   pauseReading(): void {
     this.#call.pauseReading();
   }
@@ -547,7 +560,7 @@ const GO_SYSTEM_ERRORS: ReadonlyMap<string, string> = new Map([
   ["ENOENT", "connect: no such file or directory"],
 ]);
 
-/** The text that Go's client gives, as scripts look for it. */
+/** Builds a dial error with the Go client's message, because scripts match on it. */
 function dialError(options: ChannelOptions, error: Error): GrpcError {
   const code = (error as NodeJS.ErrnoException).code ?? "";
   const reason = GO_SYSTEM_ERRORS.get(code) ?? error.message;

@@ -1,6 +1,6 @@
 /**
- * The server: takes over accepted sockets, ties each to a connection, drives the timers, and holds
- * the limits that concern all connections together.
+ * The HTTP/2 server. Takes over accepted sockets, creates a connection for each, drives the timers,
+ * and enforces server-wide limits.
  */
 
 import type { Socket } from "node:net";
@@ -30,11 +30,11 @@ export interface Http2ServerOptions {
   readonly clock?: Clock;
   readonly timers?: Timers;
   readonly observer?: Http2Observer;
-  /** Null switches compression off. */
+  /** Null disables compression. */
   readonly gzip?: Gzip | null;
-  /** Takes requests that are not gRPC; without it they get 415. */
+  /** Handles non-gRPC requests. If omitted, they get a 415 response. */
   readonly onHttpRequest?: HttpHandler;
-  /** False: requests that are not gRPC are served under TLS only. Default true. */
+  /** If false, non-gRPC requests are served only over TLS. Defaults to true. */
   readonly servesPlainHttp?: boolean;
 }
 
@@ -93,14 +93,14 @@ export class Http2Server {
     return this.#links.size;
   }
 
-  /** What all connections keep for their peers, in bytes. */
+  /** Total bytes that all connections buffer for their peers. */
   get memoryBytes(): number {
     return this.#memory.usedBytes;
   }
 
   /**
-   * Takes a connected socket over for good (under TLS: after the handshake). `firstBytes` are what
-   * was read from it already, the client preface included; the view is not kept.
+   * Takes ownership of a connected socket (after the handshake, for TLS). `firstBytes` are the
+   * bytes already read from it, including the client preface. That view is not retained.
    */
   accept(socket: Socket | TLSSocket | Duplex, firstBytes: Uint8Array | null): void {
     const address = (socket as Socket).remoteAddress ?? "";
@@ -108,7 +108,7 @@ export class Http2Server {
     if (this.#isShutdown || this.#links.size >= limits.maxConnections) {
       if (!this.#isShutdown) this.#onLimit(address, "connections");
       socket.on("error", () => {
-        // It is being destroyed; how does not matter.
+        // Ignore errors, because the socket is being destroyed.
       });
       socket.destroy();
       return;
@@ -145,8 +145,8 @@ export class Http2Server {
   }
 
   /**
-   * Asks all clients to leave, lets open calls finish for at most `graceMs`, then closes what is
-   * left. Resolves when every connection is closed. Later sockets are refused.
+   * Sends GOAWAY to all clients, waits up to `graceMs` for open calls, then closes the remaining
+   * connections. Resolves when every connection is closed. New sockets are rejected.
    */
   async shutdown(graceMs: number): Promise<void> {
     this.#isShutdown = true;
@@ -198,7 +198,7 @@ export class Http2Server {
     if (this.#links.size === 0) this.#onEmpty?.();
   }
 
-  /** Over the memory of all connections: the largest goes, until the rest fits. */
+  /** Schedules closing the largest connections until total memory is within its limit. */
   #scheduleMemoryCheck(): void {
     if (this.#isMemoryCheckScheduled) return;
     this.#isMemoryCheckScheduled = true;
@@ -221,13 +221,13 @@ export class Http2Server {
   }
 }
 
-/** A handshake younger than this is not slow, however many there are at once. */
+/** A handshake younger than this is never considered slow, however many are in progress. */
 const HANDSHAKE_GRACE_MS = 1_000;
 
 /**
- * Connections between accept and the client's first SETTINGS. A burst of honest clients may open
- * thousands at once, so the limits look only at those that have been unfinished for a while, and
- * the slowest one makes room for the new one.
+ * Tracks connections between accept and the client's first SETTINGS. A burst of legitimate clients
+ * may open thousands concurrently, so only those past a grace period are subject to the limits. The
+ * slowest one is evicted for the new one.
  */
 class UnfinishedHandshakes {
   readonly #sinceMs = new Map<SocketLink, number>();
@@ -251,7 +251,9 @@ class UnfinishedHandshakes {
     if (same.size === 0) this.#byAddress.delete(link.address);
   }
 
-  /** The oldest one where a limit is reached, unless it is young. */
+  /**
+   * Returns the oldest handshake if a limit is reached and that handshake is past the grace period.
+   */
   slowestOver(address: string, limits: Http2Limits, nowMs: number): SocketLink | null {
     const same = this.#byAddress.get(address);
     let oldest: SocketLink | undefined;
@@ -280,8 +282,8 @@ function peerOf(socket: Duplex, address: string): Peer {
 }
 
 /**
- * The common name of a client certificate that was verified against our authorities. A resumed
- * connection counts as verified, with or without one.
+ * Returns the common name of a client certificate verified against our CAs. A resumed session is
+ * reported as authorized even if it has no certificate.
  */
 function commonNameOf(socket: TLSSocket): string | null {
   if (socket.authorized !== true || typeof socket.getPeerCertificate !== "function") return null;

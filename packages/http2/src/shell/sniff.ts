@@ -1,19 +1,23 @@
-/** Tells from its first bytes what a client speaks, where one port serves several protocols. */
+/** Detects a client's protocol from its first bytes, for ports that serve several protocols. */
 
 import { CLIENT_PREFACE } from "../core/protocol.ts";
 
-/** A longer request line is not worth waiting for. */
+/** Detection stops if the request line is longer than this. */
 export const MAX_REQUEST_LINE_BYTES = 4096;
 
 /**
- * - `http2`: the whole client preface (prior knowledge);
- * - `http1`: a request line that ends in HTTP/1.0 or HTTP/1.1;
- * - `more`: undecided, read on (with a time limit: `prefaceTimeoutMs`);
- * - `other`: neither; close.
+ * Result of protocol detection:
+ * - `http2`: the complete client preface (prior knowledge).
+ * - `http1`: a request line that ends in HTTP/1.0 or HTTP/1.1.
+ * - `more`: undecided; read more, for at most `prefaceTimeoutMs`.
+ * - `other`: neither; close the connection.
  */
 export type SniffedProtocol = "http2" | "http1" | "more" | "other";
 
-/** Decides by all bytes so far. Never wants more than MAX_REQUEST_LINE_BYTES. */
+/**
+ * Detects the protocol from all bytes received so far. Never needs more than
+ * MAX_REQUEST_LINE_BYTES.
+ */
 export function sniffProtocol(bytes: Uint8Array): SniffedProtocol {
   let same = 0;
   while (
@@ -39,14 +43,14 @@ export function sniffProtocol(bytes: Uint8Array): SniffedProtocol {
   return bytes.length >= MAX_REQUEST_LINE_BYTES ? "other" : "more";
 }
 
-/** `METHOD target HTTP/1.x` up to `end`, which is the line feed. */
+/** Checks for `METHOD target HTTP/1.x`. `end` is the offset of the line feed. */
 function isRequestLine(bytes: Uint8Array, end: number): boolean {
   if (end > 0 && bytes[end - 1] === 0x0d) end--;
   const line = Buffer.from(bytes.buffer, bytes.byteOffset, end).toString("latin1");
   return /^[^ ]+ [^ ]+ HTTP\/1\.[01]$/.test(line);
 }
 
-/** A char of an HTTP method (RFC 9110 section 5.6.2). */
+/** Checks whether a byte is valid in an HTTP method (RFC 9110 section 5.6.2). */
 function isTokenByte(byte: number): boolean {
   return (
     (byte >= 0x41 && byte <= 0x5a) ||

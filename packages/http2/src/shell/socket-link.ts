@@ -22,25 +22,27 @@ import { type TimerWheel, WheelTimer } from "../core/timer-wheel.ts";
  */
 const LONG_WRITE_BYTES = 64 << 10;
 
-/** What a link needs of the server or channel that owns it. */
+/** What a link needs from the server or channel that owns it. */
 export interface LinkOwner {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly pool: BufferPool;
   readonly scheduler: Scheduler;
-  /** Filled by each read, and handled before the next one. */
+  /** Shared read buffer. Each read is processed before the next one overwrites it. */
   readonly readBuffer: Uint8Array;
   readonly closeTimeoutMs: number;
-  /** Calls `link.flush()` soon; for answers before this turn of the event loop ends. */
+  /**
+   * Schedules `link.flush()`. Responses are flushed before the current event-loop iteration ends.
+   */
   flushLater(link: SocketLink, isAnswer: boolean): void;
-  /** The connection threw: a bug in this package. */
+  /** The connection threw an exception, which indicates a bug in this package. */
   onFailure(link: SocketLink, error: unknown): void;
   onLimit(link: SocketLink, limit: LimitName): void;
   onMemoryExceeded(): void;
-  /** The connection ended; the socket goes on until `onClosed`. */
+  /** The HTTP/2 connection has closed. The socket stays open until `onClosed`. */
   onEnded(link: SocketLink): void;
   onClosed(link: SocketLink): void;
-  /** Bytes were handled: states may have changed. */
+  /** Input was processed, so the connection's state may have changed. */
   onReceived(link: SocketLink): void;
 }
 
@@ -55,7 +57,7 @@ export class SocketLink implements ConnectionHost {
   #writing: Uint8Array | null = null;
   #writingBytes = 0;
   #isWritingSync = false;
-  /** By the running `flush`. */
+  /** Bytes written by the current `flush`. */
   #flushedBytes = 0;
   #closeTimer: TimerHandle | null = null;
   readonly #isRawSocket: boolean;
@@ -76,12 +78,12 @@ export class SocketLink implements ConnectionHost {
     return this.#connection;
   }
 
-  /** True between a read and the end of its handling; output is flushed at that end. */
+  /** True while a read is being processed. Output is flushed afterwards. */
   get isReading(): boolean {
     return this.#isReading;
   }
 
-  /** Begins with the bytes that were read already. */
+  /** Starts reading, beginning with the already received `firstBytes`. */
   start(connection: Http2Connection, firstBytes: Uint8Array | null): void {
     this.#connection = connection;
     const socket = this.socket;
@@ -121,7 +123,7 @@ export class SocketLink implements ConnectionHost {
     this.flush();
   }
 
-  /** The once-a-second look. */
+  /** Runs the connection's once-per-second checks. */
   tick(nowMs: number): void {
     try {
       this.#connection.tick(nowMs);
@@ -130,7 +132,7 @@ export class SocketLink implements ConnectionHost {
     }
   }
 
-  /** No byte sequence may stop the process: a bug costs one connection. */
+  /** No input may crash the process, so a bug closes only this connection. */
   #failed(error: unknown): void {
     this.#owner.onFailure(this, error);
     this.#connection.end(ErrorCode.INTERNAL_ERROR, "internal error", false);
@@ -164,8 +166,8 @@ export class SocketLink implements ConnectionHost {
   ended(): void {
     this.#owner.onEnded(this);
     if (this.#isClosed) return;
-    // The rest of the input is read and dropped: closing with unread input would reset the
-    // connection and could take our GOAWAY with it.
+    // Read and discard the remaining input. Closing with unread input would reset the connection,
+    // and the peer could lose our GOAWAY.
     this.socket.resume();
     this.#closeTimer = this.#owner.timers.after(this.#owner.closeTimeoutMs, () => {
       this.socket.destroy();
@@ -183,7 +185,9 @@ export class SocketLink implements ConnectionHost {
 
   // ---- Output.
 
-  /** Writes what the connection has, unless a write is under way: then that one's end does it. */
+  /**
+   * Writes the pending output. If a write is in progress, its completion triggers the next flush.
+   */
   flush(): void {
     const connection = this.#connection;
     this.#isFlushing = true;
@@ -236,7 +240,7 @@ export class SocketLink implements ConnectionHost {
     this.flush();
   }
 
-  // ---- The end.
+  // ---- Closing.
 
   #lost(reason: string): void {
     this.#connection?.lost(reason);
@@ -255,7 +259,7 @@ export class SocketLink implements ConnectionHost {
   }
 }
 
-/** Every connection is looked at this often. */
+/** Interval between timeout checks for each connection. */
 export const TICK_MS = 1_000;
 
 export class LinkTick extends WheelTimer {
@@ -270,7 +274,7 @@ export class LinkTick extends WheelTimer {
   }
 
   override fire(nowMs: number): void {
-    // Where it was this process that stood still, what came meanwhile is read before any verdict.
+    // If this process was suspended, read the pending input before enforcing timeouts.
     this.#wasLate = !this.#wasLate && nowMs - this.dueMs >= TICK_MS / 2;
     if (!this.#wasLate) this.#link.tick(nowMs);
     if (this.#link.connection.isEnded) return;

@@ -1,4 +1,4 @@
-/** The gzip port on node:zlib, synchronous: messages are at most a few MiB. */
+/** `Gzip` implemented with node:zlib. It is synchronous because messages are at most a few MiB. */
 
 import { constants, gunzipSync, gzipSync } from "node:zlib";
 import type { Gzip } from "../grpc/compression.ts";

@@ -1,7 +1,7 @@
 /**
- * The way out for a lone member to which a second voter was added that has never started: without
- * that vote nothing is committed, not even its removal. Only a member that has started may go on
- * without the other, and it needs one that has not, so the two can never remove each other.
+ * Recovery for a single-member cluster after adding a second voter that has never started. Without
+ * that voter's vote nothing can be committed, not even its removal. Only a member that has started
+ * may proceed alone, and only if the other has not, so the two can never remove each other.
  */
 
 import type { RawNode } from "@kvorum/raft";
@@ -31,10 +31,10 @@ export class AbsentVoter {
     this.#options = options;
   }
 
-  /** The member is the second voter of two, and has never come. */
+  /** Whether `id` is the other voter in a two-voter cluster and has never started. */
   is(id: bigint): boolean {
     const { leadership, links, localId, members } = this.#options;
-    // Its removal is on its way already.
+    // Its removal is already in progress.
     if (leadership.isOnlyVoter) return false;
     const voters = members.list.filter(({ isLearner }) => !isLearner);
     const other = voters.find((member) => member.id === id);
@@ -46,7 +46,7 @@ export class AbsentVoter {
     return own.name !== "" && other.name === "" && !isFollower && !links.isActive(id);
   }
 
-  /** This member leads without the other's vote from here on. */
+  /** Makes this member campaign and lead without the vote of `id`. */
   goOnWithout(id: bigint): void {
     const { leadership, logger, loop, node } = this.#options;
     logger.warn("removing a voter that has never started, without its vote", {

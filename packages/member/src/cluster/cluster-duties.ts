@@ -1,7 +1,7 @@
 /**
- * What a member does for its cluster beside requests: it publishes itself, follows and as the leader
- * decides the cluster version, compares its keys with those of the others, and raises alarms.
- * Everything of it goes through the log. docs/spec/apply.md 3, 6.4 and 7.
+ * A member's cluster-level background tasks: publishing its attributes, following the cluster
+ * version (and deciding it when leader), checking for corruption, and raising alarms. All changes
+ * go through the Raft log. docs/spec/apply.md 3, 6.4 and 7.
  */
 
 import { membershippb } from "@kvorum/proto";
@@ -30,9 +30,9 @@ export interface ClusterDutiesOptions {
   readonly loop: Pick<EffectLoop, "leaderId">;
   readonly leadership: Leading;
   readonly reads: Reading;
-  /** The backend's batch has grown. */
+  /** Called after a write to the backend's current batch. */
   readonly written: () => void;
-  /** The member is known by name now, and may serve clients. */
+  /** Called once the member's attributes are published and it may serve clients. */
   readonly published: () => void;
   readonly failed: (error: unknown) => void;
 }
@@ -66,7 +66,7 @@ export class ClusterDuties {
       clientUrls: settings.advertiseClientUrls,
       hasLeader: () => loop.leaderId !== 0n,
       propose: (setter, form, waiter) => {
-        // The limit is for clients: a member that may not name itself would never serve.
+        // The size limit is only for clients: a member that cannot publish would never serve.
         const maxBytes = Number.POSITIVE_INFINITY;
         proposer.proposeEntry((entryId) => encodeSetter(setter, form, entryId), waiter, maxBytes);
       },
@@ -156,14 +156,14 @@ export class ClusterDuties {
     this.#versions.stop();
   }
 
-  /** The first entry of the own term is applied. */
+  /** Call when the first entry of this leader's term has been applied. */
   leading(): void {
     this.#versions.leading();
   }
 
   /**
-   * Compares the keys with those of the other members, before `start`; resolves with why this one
-   * must not serve, or null.
+   * Runs the initial corruption check against the other members; call before `start`. Resolves with
+   * the reason this member must not serve, or null.
    */
   checkBeforeServing(): Promise<string | null> {
     return checkBeforeServing(this.#hashPorts);

@@ -1,8 +1,7 @@
 /**
- * What a member does about the version that its cluster has agreed on: it ends if its own release
- * is older, at its start or later, tells the log, and brings its storage version along, which is
- * local and not replicated. Deciding the version is the leader's (cluster/version-monitor.ts).
- * docs/spec/apply.md 7.
+ * Reacts to the cluster version: stops the member if its release is older (at startup or later),
+ * logs changes, and updates the storage version, which is local and not replicated. The leader
+ * decides the cluster version (cluster/version-monitor.ts). docs/spec/apply.md 7.
  */
 
 import { bytesToUtf8, isNewerVersion, utf8ToBytes } from "@kvorum/base";
@@ -10,7 +9,7 @@ import { type Backend, type Members, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import { logClusterVersion, releaseRefusal } from "./version-monitor.ts";
 
-/** The first release that keeps a storage version. */
+/** The first release that records a storage version. */
 const FIRST_STORAGE_VERSION = "3.6.0";
 const STORAGE_VERSION_KEY = utf8ToBytes("storageVersion");
 
@@ -22,14 +21,14 @@ export class OutdatedRelease extends Error {
 export interface ClusterVersionOptions {
   readonly id: bigint;
   readonly clusterId: bigint;
-  /** The own release. */
+  /** This member's release. */
   readonly serverVersion: string;
   readonly members: Members;
   readonly backend: Backend;
   readonly logger: Logger;
-  /** The backend's batch has grown. */
+  /** Called after a write to the backend's current batch. */
   readonly written: () => void;
-  /** This release is older than the cluster's. */
+  /** Called if this release is older than the cluster version. */
   readonly failed: (error: Error) => void;
 }
 
@@ -42,15 +41,15 @@ export class ClusterVersion {
     this.#followed = options.members.clusterVersion;
   }
 
-  /** Null before 3.6, and until the cluster has decided. */
+  /** The storage version. Null before 3.6, and until the cluster version is decided. */
   get storageVersion(): string | null {
     const bytes = this.#options.backend.get("meta", STORAGE_VERSION_KEY);
     return bytes === undefined ? null : bytesToUtf8(bytes);
   }
 
   /**
-   * At the start: false where this release is older than the version that the cluster had when the
-   * member last ended. It has failed then, and must not begin.
+   * Startup check. Returns false if this release is older than the stored cluster version. In that
+   * case `failed` has been called and the member must not start.
    */
   admitsStart(): boolean {
     const { clusterVersion, refusedVersion } = this.#options.members;
@@ -63,7 +62,7 @@ export class ClusterVersion {
     return clusterVersion === null || this.#admits(clusterVersion);
   }
 
-  /** Looks whether the version has changed. Cheap; called after each applied batch. */
+  /** Checks whether the cluster version has changed. Cheap; called after each applied batch. */
   follow(): void {
     const { id, clusterId, members, logger } = this.#options;
     const version = members.clusterVersion;
@@ -77,7 +76,7 @@ export class ClusterVersion {
     if (!isNewerVersion(FIRST_STORAGE_VERSION, version)) this.#setStorageVersion(version);
   }
 
-  /** Fails the member whose release is older. */
+  /** Fails the member and returns false if its release is older than `clusterVersion`. */
   #admits(clusterVersion: string): boolean {
     const { serverVersion, logger, failed } = this.#options;
     const refusal = releaseRefusal({ ownServer: serverVersion, clusterVersion });

@@ -1,14 +1,14 @@
 /**
- * Whether the members still hold the same keys: three checks that compare hashes.
- * docs/spec/apply.md 6.4.
+ * Corruption detection: three checks that compare the members' key-value hashes. docs/spec/apply.md
+ * 6.4.
  *
- *   initial       every member, before it serves; a difference refuses the start
+ *   initial       every member, before it serves; a mismatch aborts startup
  *   periodic      the leader, every --corrupt-check-time; raises the CORRUPT alarm
- *   compact hash  the leader, every --compact-hash-check-time; compares the hashes that
- *                 compactions left behind, and so finds out who differs from the majority
+ *   compact hash  the leader, every --compact-hash-check-time; compares the hashes recorded
+ *                 by compactions to identify members that differ from the majority
  *
- * Members that do not answer, are behind, or compacted elsewhere are passed over: a check never
- * accuses on missing evidence.
+ * Members that do not respond, are behind, or have a different compact revision are skipped.
+ * Missing data is never reported as corruption.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -20,17 +20,17 @@ import type { AskedMember } from "./member-versions.ts";
 
 export interface HashPorts {
   readonly ownId: bigint;
-  /** All members, the own one among them. */
+  /** All members, including this one. */
   readonly members: () => readonly AskedMember[];
-  /** The own HashKV at the current revision. Rejects with a RequestError. */
+  /** Computes the local HashKV at the current revision. Rejects with a RequestError. */
   readonly hashNow: () => Promise<StoredHash>;
   readonly requests: Pick<PeerRequests, "hashKv">;
-  /** For each member. */
+  /** Timeout of the request to each member. */
   readonly timeoutMs: number;
   readonly log: Logger;
 }
 
-/** What a member said; its refusal or an accident otherwise. */
+/** A peer's hash, or the error that it returned or that the request failed with. */
 type PeerAnswer =
   | { readonly id: bigint; readonly hash: PeerHash }
   | { readonly id: bigint; readonly hash: null; readonly error: RequestError | PeerRequestError };
@@ -56,7 +56,10 @@ async function askPeers(ports: HashPorts, revision: number): Promise<readonly Pe
   return answers;
 }
 
-/** Why the member must not serve, in etcd's words; null where nothing speaks against it. */
+/**
+ * Runs the initial check. Resolves with etcd's error message if the member must not serve,
+ * otherwise null.
+ */
 export async function checkBeforeServing(ports: HashPorts): Promise<string | null> {
   const { log, timeoutMs } = ports;
   const ownText = memberIdText(ports.ownId);
@@ -114,20 +117,22 @@ function whyUnfit(error: RequestError | PeerRequestError): string | null {
 export interface CorruptionMonitorPorts extends HashPorts {
   readonly timers: Timers;
   readonly isLeader: () => boolean;
-  /** Resolves when this member has applied all that was committed. Rejects with RequestError. */
+  /** Resolves once this member has applied all committed entries. Rejects with RequestError. */
   readonly linearizableRead: () => Promise<void>;
-  /** The hashes that compactions left behind, newest first. */
+  /** The hashes recorded by compactions, newest first. */
   readonly storedHashes: () => readonly StoredHash[];
-  /** Raises CORRUPT for a member; 0: for the whole cluster, where nobody can say for whom. */
+  /**
+   * Raises CORRUPT for a member. ID 0 means the whole cluster, if the corrupt member is unknown.
+   */
   readonly raiseAlarm: (memberId: bigint) => void;
-  /** A check failed by a bug. */
+  /** Called if a check throws an unexpected error (a bug). */
   readonly failed: (error: unknown) => void;
 }
 
 export interface CorruptionMonitorOptions {
-  /** 0: never. */
+  /** Interval between periodic checks; 0 disables them. */
   readonly periodicMs: number;
-  /** 0: never. */
+  /** Interval between compact hash checks; 0 disables them. */
   readonly compactHashMs: number;
 }
 
@@ -149,14 +154,14 @@ export class CorruptionMonitor {
     this.#arm(this.#options.compactHashMs, () => this.checkCompactHashes());
   }
 
-  /** No alarm is raised after this; a check under way ends by itself. */
+  /** Stops checking. A check in progress runs to completion but raises no alarm. */
   stop(): void {
     this.#isStopped = true;
     for (const timer of this.#timers) timer.cancel();
     this.#timers.clear();
   }
 
-  /** The next pause begins when the check has ended. */
+  /** Schedules `check` repeatedly. Each delay starts when the previous check finishes. */
   #arm(pauseMs: number, check: () => Promise<void>): void {
     if (pauseMs <= 0 || this.#isStopped) return;
     const timer = this.#ports.timers.after(pauseMs, () => {
@@ -172,7 +177,7 @@ export class CorruptionMonitor {
     this.#timers.add(timer);
   }
 
-  /** One periodic check. Rejects with RequestError where the own state cannot be read. */
+  /** Runs one periodic check. Rejects with RequestError if the local state cannot be read. */
   async checkPeriodically(): Promise<void> {
     const ports = this.#ports;
     const first = await ports.hashNow();
@@ -188,13 +193,13 @@ export class CorruptionMonitor {
         "leader-compact-revision": second.compactRevision,
       });
     }
-    // One finding says that the cluster is damaged; more would follow from it.
+    // One mismatch proves corruption; any others would be consequences of it.
     if (accused.length > 0) ports.raiseAlarm(accused[0]!.id);
     const checkedCount = answers.filter(({ hash }) => hash !== null).length;
     ports.log.info("finished peer corruption check", { "number-of-peers-checked": checkedCount });
   }
 
-  /** One check of the hashes that compactions left. */
+  /** Runs one check of the hashes recorded by compactions. */
   async checkCompactHashes(): Promise<void> {
     const ports = this.#ports;
     let checkedCount = 0;
@@ -208,7 +213,10 @@ export class CorruptionMonitor {
     ports.log.info("finished compaction hash check", { "number-of-hashes-checked": checkedCount });
   }
 
-  /** Whether older hashes need not be looked at. */
+  /**
+   * Logs the result for one hash and raises any alarms. Returns true if older hashes can be
+   * skipped.
+   */
   #judge(own: StoredHash, answers: readonly PeerAnswer[]): boolean {
     const ports = this.#ports;
     const verdict = judgeCompactHash({ ownId: ports.ownId, own, answers });
@@ -249,7 +257,7 @@ interface Accusation {
   readonly message: string;
 }
 
-/** Who cannot be right, in order of the finding. */
+/** Returns the members whose state is inconsistent, in order of detection. */
 function accuse(evidence: {
   readonly ownId: bigint;
   readonly first: StoredHash;
@@ -267,7 +275,7 @@ function accuse(evidence: {
   }
   for (const { id, hash } of answers) {
     if (hash === null) continue;
-    // The leader has applied everything that the peer had when it answered.
+    // The leader has applied everything that the peer had when it responded.
     if (hash.revision > second.hashRevision) {
       const message = "revision from follower must be less than or equal to leader's";
       found.push({ id, message });

@@ -1,10 +1,12 @@
-/** The end of a member that its cluster has removed: once, and after a while where others need it. */
+/**
+ * Stops a member that was removed from its cluster: once, and after a delay if peers still need it.
+ */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import { memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 
-/** The cluster has removed this member for good. */
+/** This member was permanently removed from the cluster. */
 export class MemberRemoved extends Error {
   override readonly name = "MemberRemoved";
 
@@ -32,7 +34,9 @@ export class Departure {
     this.#options = options;
   }
 
-  /** The first call counts; none does after `stop`. */
+  /**
+   * Reports the removal after `delayMs`. Only the first call has an effect, and none after `stop`.
+   */
   leave(delayMs: number): void {
     if (this.#timer !== null || this.#hasStopped) return;
     const { id, timers, logger, removed } = this.#options;

@@ -1,11 +1,11 @@
 /**
- * Whether the log may hold requests of the v2 API: a member that cannot apply them would end for
- * good when it gets there. Those are Go members from 3.6 on, and our own of the first release, as in
- * a rolling upgrade.
+ * Decides whether v2 API requests may enter the log. A member that cannot apply them would fail
+ * permanently on reaching such an entry. This affects Go etcd 3.6 and later, and Kvorum's first
+ * release (for example during a rolling upgrade).
  *
- * Each other member is asked once and believed for a while. One that cannot be reached does not
- * stand in the way: it would take the v2 API away with every member that is down. While it is asked
- * again, what was known of it counts, and requests do not wait.
+ * Each peer is queried once and the result is cached. An unreachable peer does not block requests,
+ * because otherwise any member being down would disable the v2 API. While it is queried again, its
+ * last known result applies and requests do not wait.
  */
 
 import { type Clock, compareVersions, type MinorVersion, parseVersion } from "@kvorum/base";
@@ -15,9 +15,9 @@ import { type Member, type Members, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 
 const ASK_TIMEOUT_MS = 1000;
-/** A member that applies them is asked again after this time: another program may run there now. */
+/** Cache TTL for a member that can apply v2 requests; it may restart with a different binary. */
 const BELIEVED_MS = 60_000;
-/** One that does not, or was not reached, after this. */
+/** Cache TTL for a member that cannot apply v2 requests or was unreachable. */
 const DOUBTED_MS = 3000;
 const FIRST_WITHOUT_V2: MinorVersion = { major: 3, minor: 6 };
 
@@ -32,21 +32,21 @@ export interface KeyspaceAdmissionOptions {
 interface Verdict {
   readonly appliesV2: boolean;
   readonly untilMs: number;
-  /** Until then requests go on by it while the member is asked again. */
+  /** Until this time, requests use the stale result while it is being refreshed. */
   readonly usableUntilMs: number;
 }
 
 export class KeyspaceAdmission {
   readonly #options: KeyspaceAdmissionOptions;
   readonly #verdicts = new Map<bigint, Verdict>();
-  /** Members that are being asked. */
+  /** Version queries in flight, by member ID. */
   readonly #asking = new Map<bigint, Promise<void>>();
 
   constructor(options: KeyspaceAdmissionOptions) {
     this.#options = options;
   }
 
-  /** Calls back once, mostly at once, with null or with why the request may not go into the log. */
+  /** Calls `decided` once, usually synchronously, with null or the reason to reject the request. */
   check(decided: (refusal: RequestError | null) => void): void {
     const { clock, id, members } = this.#options;
     const nowMs = clock.monotonicMs();
@@ -96,7 +96,7 @@ export class KeyspaceAdmission {
     }
     const nowMs = clock.monotonicMs();
     const untilMs = nowMs + (isReached && appliesV2 ? BELIEVED_MS : DOUBTED_MS);
-    // One that can be reached answers at once: it is worth the wait, for its program may be another.
+    // A reachable member responds quickly and may have changed binary, so wait for its refresh.
     const usableUntilMs = isReached ? untilMs : nowMs + BELIEVED_MS;
     this.#verdicts.set(member.id, { appliesV2, untilMs, usableUntilMs });
   }

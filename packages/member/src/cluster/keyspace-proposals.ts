@@ -1,4 +1,4 @@
-/** Takes requests of the v2 API into the log, where every member can apply them. */
+/** Proposes v2 API requests, provided that every member can apply them. */
 
 import { RequestError } from "@kvorum/proto";
 import { encodeKeyspaceRequest, isInItsArea, type KeyspaceRequest } from "@kvorum/store";
@@ -22,7 +22,7 @@ export class KeyspaceProposals implements KeyspaceWriting {
 
   propose(request: KeyspaceRequest, settled: KeyspaceSettled, isWanted = () => true): void {
     if (!isInItsArea(request)) {
-      // Members and the cluster's version are in the same tree.
+      // Membership and the cluster version are stored in the same tree.
       settled(new RequestError("PermissionDenied"), null);
       return;
     }

@@ -1,13 +1,13 @@
-/** Asks the members for their versions. docs/spec/peer-protocol.md 8.2; docs/spec/apply.md 7. */
+/** Queries the members' versions. docs/spec/peer-protocol.md 8.2; docs/spec/apply.md 7. */
 
 import { PeerRequestError, type PeerRequests, type PeerVersions } from "@kvorum/peer";
 import { memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 
-/** For each member that is asked. */
+/** Timeout of the version request to each member. */
 export const VERSION_TIMEOUT_MS = 1000;
 
-/** By member id; null for one that could not be reached. */
+/** Versions by member ID; null for an unreachable member. */
 export type KnownVersions = ReadonlyMap<bigint, PeerVersions | null>;
 
 export interface AskedMember {
@@ -18,12 +18,13 @@ export interface AskedMember {
 export interface MemberVersionsPorts {
   readonly requests: Pick<PeerRequests, "versions">;
   readonly log: Pick<Logger, "warn">;
-  /** For each member. */
+  /** Timeout of the request to each member. */
   readonly timeoutMs: number;
 }
 
 /**
- * One member after the other, as etcd does: a silent one costs its timeout. Rejects only by a bug.
+ * Queries the members sequentially, as etcd does, so each unresponsive member adds a full timeout.
+ * Rejects only on a bug.
  */
 export async function askVersions(
   members: readonly AskedMember[],

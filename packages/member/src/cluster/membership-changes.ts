@@ -1,6 +1,6 @@
 /**
- * The members, and the changes that this one proposes. A change has no timeout of the server's:
- * without a quorum it waits until its caller gives up. docs/spec/api.md 6.
+ * Lists the members and proposes membership changes. A change has no server-side timeout: without a
+ * quorum it waits until the caller cancels. docs/spec/api.md 6.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -21,10 +21,10 @@ import type { RequestIds } from "../log/request-ids.ts";
 import type { PeerLinks } from "../peers/peer-links.ts";
 import type { AbsentVoter } from "./absent-voter.ts";
 
-/** Null where the change was applied. */
+/** Receives null if the change was applied, otherwise the error. */
 export type ChangeSettled = (error: RequestError | null) => void;
 
-/** A member that is connected that long counts as healthy. */
+/** A member that has been connected for this long is considered healthy. */
 const HEALTHY_AFTER_MS = 5000;
 
 export interface MembershipChangesOptions {
@@ -44,7 +44,7 @@ export class MembershipChanges implements Membership {
   readonly isStrict: boolean;
   readonly #options: MembershipChangesOptions;
   readonly #waiting = new Map<bigint, ChangeSettled>();
-  /** Removals on which raft counts already, by their ids; each is proposed until it is applied. */
+  /** Removals that raft already relies on, by request ID. Each is retried until it is applied. */
   readonly #due = new Map<bigint, () => void>();
 
   constructor(options: MembershipChangesOptions) {
@@ -110,8 +110,8 @@ export class MembershipChanges implements Membership {
   }
 
   /**
-   * Judges a change that has waited for others: each may have been harmless alone, and together they
-   * would cost the cluster its quorum.
+   * Revalidates a change that was queued after others. Changes that are each safe alone can
+   * together cost the cluster its quorum.
    */
   refusalOf({ type, nodeId }: Pick<raftpb.ConfChange, "type" | "nodeId">): RequestError | null {
     const { ConfChangeAddLearnerNode, ConfChangeAddNode, ConfChangeRemoveNode } =
@@ -137,12 +137,13 @@ export class MembershipChanges implements Membership {
   }
 
   /**
-   * Removes a voter without its vote, once this member leads without it. From the first step on raft
-   * counts on the removal, and a restart without it would need the other's vote again: so it is
-   * proposed in any case, however long the disk takes and whether the caller still waits or not.
+   * Removes a voter without its vote, once this member leads alone. Raft relies on the removal from
+   * the first step, and after a restart without it the other vote would be needed again. The
+   * removal is therefore always proposed, however slow the disk is and even if the caller has
+   * canceled.
    *
-   * A Go member that leads takes one change at a time and drops the others silently: what was applied
-   * instead is when to propose it again.
+   * A Go leader accepts one change at a time and silently drops the others, so the removal is
+   * proposed again whenever a different change is applied.
    */
   #takeBack(
     change: Pick<raftpb.ConfChange, "type" | "nodeId" | "context">,
@@ -170,7 +171,7 @@ export class MembershipChanges implements Membership {
     };
   }
 
-  /** A ConfChange entry was applied; by whom it was proposed is not known here. */
+  /** Call when a ConfChange entry has been applied, whichever member proposed it. */
   applied(outcome: ApplyOutcome): void {
     this.#settle(outcome.requestId, outcome.error);
     for (const proposeAgain of this.#due.values()) proposeAgain();

@@ -1,16 +1,16 @@
 /**
- * The two forms in which the log can say who a member is and which version the cluster has: the v2
- * PUT of releases up to 3.5, and fields 1300 and 1301 of an InternalRaftRequest. docs/spec/apply.md
- * 3.
+ * The two log encodings of member attributes and the cluster version: the v2 PUT used by releases
+ * up to 3.5, and fields 1300 and 1301 of an InternalRaftRequest. docs/spec/apply.md 3.
  *
- *   release   writes   reads           of Kvorum: reads both
- *   3.4       v2       v2 only: the other form ends the process
+ *   release   writes   reads           (Kvorum reads both)
+ *   3.4       v2       v2 only: v3 crashes the process
  *   3.5       v2       both
  *   3.6       v3       both
- *   3.7       v3       v3 only: the other form ends the process
+ *   3.7       v3       v3 only: v2 crashes the process
  *
- * So the choice is a matter of life and death for Go members, and it may rest on members that
- * were not seen yet. 3.4 and 3.7 of Go are never in one cluster (docs/spec/apply.md 7).
+ * The wrong choice is therefore fatal for Go members, and the right one may depend on members that
+ * have not been reached yet. Go etcd 3.4 and 3.7 are never in the same cluster (docs/spec/apply.md
+ * 7).
  */
 
 import type { Clock, Timers } from "@kvorum/base";
@@ -27,12 +27,13 @@ const FIRST_WITHOUT_V2: MinorVersion = { major: 3, minor: 7 };
 
 export interface FormChoice {
   readonly form: SetterForm;
-  /** Members that were not seen could still prove the choice wrong. */
+  /** False if a member that has not been reached could still invalidate the choice. */
   readonly isCertain: boolean;
 }
 
 /**
- * @param others - versions of the other members; null for one that was not reached.
+ * Chooses the encoding from the known versions.
+ * @param others - versions of the other members; null for an unreachable member.
  */
 export function chooseForm(known: {
   readonly clusterVersion: string | null;
@@ -40,7 +41,7 @@ export function chooseForm(known: {
 }): FormChoice {
   const { others } = known;
   const cluster = known.clusterVersion === null ? null : parseVersion(known.clusterVersion);
-  // No member is older than the cluster version, once it is decided: 3.0 only stands in for one.
+  // No member is older than a decided cluster version. 3.0 is only a placeholder.
   if (cluster !== null && compareVersions(cluster, FIRST_TO_READ_V3) >= 0) {
     return { form: "v3", isCertain: true };
   }
@@ -55,27 +56,28 @@ export function chooseForm(known: {
     }
   }
   if (isComplete || hasGo37) return { form: "v3", isCertain: true };
-  // Every release but one reads v2.
+  // Every release except 3.7 reads v2.
   return { form: "v2", isCertain: false };
 }
 
-/** How long members that have not been seen are waited for. */
+/** How long to wait for unreachable members. */
 const PATIENCE_MS = 3000;
 const RETRY_MS = 100;
 
 export interface FormPorts {
   readonly clusterVersion: () => string | null;
-  /** Of all members but the own one. */
+  /** Queries the versions of all other members. */
   readonly askOthers: () => Promise<KnownVersions>;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Aborted when the answer is of no use any more. */
+  /** Aborted when the result is no longer needed. */
   readonly signal: AbortSignal;
 }
 
 /**
- * The form for an entry that this member proposes now. Asks the others; when some do not answer and
- * it matters, asks again for a few seconds, or until the signal, before it decides without them.
+ * Determines the encoding for an entry that this member is about to propose. Queries the other
+ * members. If the choice depends on members that do not respond, retries for a few seconds or until
+ * the signal aborts, then decides without them.
  */
 export async function settleForm(ports: FormPorts): Promise<SetterForm> {
   const untilMs = ports.clock.monotonicMs() + PATIENCE_MS;
@@ -102,7 +104,7 @@ function pause({ timers, signal }: FormPorts): Promise<void> {
   });
 }
 
-/** What a membership setter says. */
+/** The payload of an entry that sets member attributes or the cluster version. */
 export type MembershipSetter =
   | {
       readonly kind: "attributes";
@@ -112,7 +114,7 @@ export type MembershipSetter =
     }
   | { readonly kind: "version"; readonly version: string };
 
-/** The data of the log entry. The id is given in its two parts, see RequestIds. */
+/** Encodes the log entry's data. `id` is passed as its two parts; see RequestIds. */
 export function encodeSetter(
   setter: MembershipSetter,
   form: SetterForm,

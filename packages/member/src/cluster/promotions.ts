@@ -1,6 +1,6 @@
 /**
- * Making a voter of a learner. Only the leader can judge whether the learner is in sync, so any
- * other member asks the leader's peer URLs. docs/spec/apply.md 11.
+ * Promotes a learner to a voter. Only the leader knows whether the learner is in sync, so other
+ * members forward the request to the leader's peer URLs. docs/spec/apply.md 11.
  */
 
 import type { PeerRequests } from "@kvorum/peer";
@@ -11,7 +11,7 @@ import type { Membership } from "../common/interfaces.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import { LeaderForwarding, type LeaderForwardingPorts } from "../leadership/leader-forwarding.ts";
 
-/** Of the leader's log that a learner must hold. */
+/** Fraction of the leader's log that a learner must have before it can be promoted. */
 const READY_SHARE = 0.9;
 
 export interface PromotionsOptions {
@@ -50,7 +50,7 @@ export class Promotions {
   async #judge(id: bigint): Promise<readonly etcdserverpb.Member[]> {
     const { metrics } = this.#options;
     try {
-      // Who the members are is judged as of everything that is known to be committed.
+      // Validate against a membership that includes every entry known to be committed.
       await this.#way.catchUp();
       const members = await this.#promoteHere(id);
       metrics.learnerPromoteSuccesses.increment();
@@ -62,7 +62,9 @@ export class Promotions {
     }
   }
 
-  /** A change is lost without a word where the leadership is: hence the time limit. */
+  /**
+   * Proposes the promotion with a timeout, because it is silently dropped if leadership is lost.
+   */
   #promoteHere(id: bigint): Promise<readonly etcdserverpb.Member[]> {
     const { localId, membership, node, way } = this.#options;
     return new Promise((resolve, reject) => {

@@ -1,10 +1,10 @@
 /**
- * What this member tells the cluster through the log beside clients' requests: its name and client
- * URLs, once for each start, and as the leader the cluster version. Each in the form that all
- * members can read (cluster/membership-form.ts). docs/spec/apply.md 3 and 7.
+ * Publishes this member's name and client URLs through the log once per startup, and the cluster
+ * version when it is the leader. Both use the encoding that all members can read
+ * (cluster/membership-form.ts). docs/spec/apply.md 3 and 7.
  *
- * Published is only what the cluster is known to have as a member, because a Go member ends at a
- * setter for somebody unknown.
+ * Attributes are published only once this member is known to be in the cluster, because Go etcd
+ * crashes on attributes for an unknown member.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -16,7 +16,7 @@ import { askVersions, VERSION_TIMEOUT_MS } from "./member-versions.ts";
 import { type MembershipSetter, type SetterForm, settleForm } from "./membership-form.ts";
 import type { VersionDecision } from "./version-monitor.ts";
 
-/** After a failed attempt to publish. */
+/** Delay before retrying a failed publication. */
 const RETRY_MS = 100;
 
 export interface PublicationOptions {
@@ -32,9 +32,12 @@ export interface PublicationOptions {
   readonly logger: Logger;
   readonly hasLeader: () => boolean;
   readonly propose: (setter: MembershipSetter, form: SetterForm, waiter: Waiter) => void;
-  /** Never through another leader, who may have decided anew. True once it is in the own log. */
+  /**
+   * Proposes without forwarding, since another leader may have decided differently. Returns true
+   * once the entry is in the local log.
+   */
   readonly proposeAsLeader: (setter: MembershipSetter, form: SetterForm) => boolean;
-  /** The member is known by name now, and may serve clients. */
+  /** Called once the member's attributes are published and it may serve clients. */
   readonly published: () => void;
   readonly failed: (error: unknown) => void;
 }
@@ -53,7 +56,7 @@ export class Publication {
     return this.#state === "done";
   }
 
-  /** Publishes if that is still to be done, a leader is known, and the cluster has this member. */
+  /** Starts publishing if it is still due, a leader is known, and this member is in the cluster. */
   check(): void {
     const { id, members, hasLeader, failed } = this.#options;
     if (this.#state !== "due" || this.#stopping.signal.aborted || !hasLeader()) return;
@@ -64,7 +67,9 @@ export class Publication {
       .catch(failed);
   }
 
-  /** The store was replaced: what this member has proposed may have come with it. */
+  /**
+   * Call after the store was replaced. The new store may already contain the pending publication.
+   */
   storeReplaced(): void {
     const { id, members, name, clientUrls } = this.#options;
     const own = members.get(id);
@@ -73,7 +78,7 @@ export class Publication {
   }
 
   /**
-   * Proposes the cluster version as the leader when its form is settled, which may take seconds.
+   * Proposes the cluster version as the leader once the encoding is chosen, which may take seconds.
    */
   proposeVersion({ version, isDue, written }: VersionDecision): void {
     const { proposeAsLeader, failed } = this.#options;
@@ -92,7 +97,7 @@ export class Publication {
 
   #settleForm(): Promise<SetterForm> {
     const { id, members, requests, clock, timers, logger } = this.#options;
-    // A member that is down is asked many times in a row; to say so once is enough.
+    // A member that is down is queried repeatedly; log the failure only once.
     const told = new Set<unknown>();
     const log: Pick<Logger, "warn"> = {
       warn: (message, fields) => {

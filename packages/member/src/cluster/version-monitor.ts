@@ -1,10 +1,10 @@
 /**
- * The cluster version: the leader keeps it at the lowest release among the members, so that nobody
- * has to read what it does not know, and leads it down when a downgrade asks for it.
+ * Decides the cluster version. The leader keeps it at the lowest release among the members, so that
+ * no member receives data it cannot read, and lowers it when a downgrade is requested.
  * docs/spec/apply.md 7.
  *
- * Polls while this member leads: at once when it begins to, then some seconds after each poll.
- * One poll at a time. A proposal that gets lost is made again by a later poll.
+ * Polls while this member is the leader: immediately on taking leadership, then a few seconds after
+ * each poll. Polls never overlap. A later poll retries a lost proposal.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -19,17 +19,17 @@ import type { PeerVersions } from "@kvorum/peer";
 import type { Logger } from "@kvorum/telemetry";
 import { type AskedMember, askVersions, type MemberVersionsPorts } from "./member-versions.ts";
 
-/** Pause between two polls. */
+/** Delay between polls. */
 const POLL_PAUSE_MS = 4000;
-/** Stands in for a version while some member has not said its own. */
+/** Placeholder cluster version while some member's version is unknown. */
 const FIRST_VERSION: MinorVersion = { major: 3, minor: 0 };
 
 export interface VersionDecision {
   /** Such as `3.6.0`. */
   readonly version: string;
-  /** Whether the entry may still be written, when it can be. */
+  /** Whether the decision is still valid. Checked just before the entry is written. */
   readonly isDue: () => boolean;
-  /** The entry is in this leader's log. */
+  /** Called once the entry is in this leader's log. */
   readonly written: () => void;
 }
 
@@ -38,17 +38,17 @@ export interface VersionMonitorPorts extends MemberVersionsPorts {
   readonly timers: Timers;
   readonly ownId: bigint;
   readonly ownVersions: () => PeerVersions;
-  /** All members, the own one among them. */
+  /** All members, including this one. */
   readonly members: () => readonly AskedMember[];
   readonly clusterVersion: () => string | null;
   /** Target version of the downgrade in progress. */
   readonly downgradeTarget: () => string | null;
   readonly isLeader: () => boolean;
-  /** Proposes a cluster version as the leader; what becomes of it shows at apply. */
+  /** Proposes a cluster version as the leader. The outcome is only visible when it is applied. */
   readonly propose: (decision: VersionDecision) => void;
-  /** Proposes that the downgrade is over. */
+  /** Proposes marking the downgrade as finished. */
   readonly endDowngrade: () => void;
-  /** A poll failed by a bug. */
+  /** Called if a poll throws an unexpected error (a bug). */
   readonly failed: (error: unknown) => void;
 }
 
@@ -58,18 +58,20 @@ export class VersionMonitor {
   #pollTimer: TimerHandle | null = null;
   #downgradeTimer: TimerHandle | null = null;
   #isPolling = false;
-  /** Leadership began while a poll was under way. */
+  /**
+   * Another poll is needed, for example because this member became leader during the current one.
+   */
   #isPollDue = false;
-  /** Only the last decision may still be written. */
+  /** Identifies the latest decision, the only one that may still be written. */
   #decisionsCount = 0;
   #isStopped = false;
   /**
-   * The cluster version when a decision of this leader went into the log. No other is made before
-   * that one is applied: the members that answer then may say less.
+   * The cluster version at the time this leader's last decision was appended to the log. No new
+   * decision is made until that one is applied, because members may report lower versions by then.
    */
   #writtenAt: string | null | undefined = undefined;
 
-  /** @param options - downgradeCheckMs: pause between two looks whether a downgrade is over. */
+  /** @param options - downgradeCheckMs: delay between checks for a finished downgrade. */
   constructor(ports: VersionMonitorPorts, options: { readonly downgradeCheckMs: number }) {
     this.#ports = ports;
     this.#downgradeCheckMs = options.downgradeCheckMs;
@@ -80,14 +82,14 @@ export class VersionMonitor {
     this.#armDowngradeCheck();
   }
 
-  /** The first entry of the own term is applied, and with it all before it: decide now. */
+  /** Call when the first entry of this leader's term has been applied. Polls immediately. */
   leading(): void {
     this.#writtenAt = undefined;
     this.#isPollDue = true;
     this.#poll();
   }
 
-  /** Nothing is proposed after this; a poll under way ends by itself. */
+  /** Stops polling. A poll in progress runs to completion but proposes nothing. */
   stop(): void {
     this.#isStopped = true;
     this.#pollTimer?.cancel();
@@ -136,7 +138,7 @@ export class VersionMonitor {
     if (this.#isStopped || !ports.isLeader()) return;
     if (current === this.#writtenAt) return;
     if (!isDue()) {
-      // Members may have changed their release because of what changed meanwhile: ask them again.
+      // The state changed during the poll, so members may have switched releases. Poll again.
       this.#isPollDue = true;
       return;
     }
@@ -181,7 +183,7 @@ export class VersionMonitor {
   }
 }
 
-/** Server versions of all members; null for those that did not say. */
+/** Returns the server versions of all members; null for a member that did not report one. */
 async function askServers(ports: VersionMonitorPorts): Promise<readonly (MinorVersion | null)[]> {
   const others = ports.members().filter(({ id }) => id !== ports.ownId);
   const known = await askVersions(others, ports);
@@ -194,7 +196,7 @@ async function askServers(ports: VersionMonitorPorts): Promise<readonly (MinorVe
 export function decideClusterVersion(state: {
   readonly current: string | null;
   readonly downgradeTarget: string | null;
-  /** Of all members; null for one that was not reached, or that said nothing readable. */
+  /** Versions of all members; null if a member was unreachable or its version was unparsable. */
   readonly servers: readonly (MinorVersion | null)[];
 }): MinorVersion | null {
   const lowest = lowestOf(state.servers);
@@ -210,7 +212,7 @@ export function decideClusterVersion(state: {
     : null;
 }
 
-/** Every member runs the release that the downgrade leads to. */
+/** Whether every member runs the downgrade's target release. */
 export function isDowngradeComplete(
   target: string,
   servers: readonly (MinorVersion | null)[],
@@ -222,7 +224,7 @@ export function isDowngradeComplete(
   );
 }
 
-/** Null where any is unknown. */
+/** Returns the lowest version, or null if any is unknown. */
 function lowestOf(servers: readonly (MinorVersion | null)[]): MinorVersion | null {
   let lowest: MinorVersion | null = null;
   for (const server of servers) {
@@ -233,8 +235,8 @@ function lowestOf(servers: readonly (MinorVersion | null)[]): MinorVersion | nul
 }
 
 /**
- * The last line of a member whose release is below the cluster version, which it must not outlive;
- * null where all is well. Look after each change of the cluster version, and at the start.
+ * Returns the fatal log message for a member whose release is below the cluster version and which
+ * must therefore stop, otherwise null. Call at startup and after each cluster version change.
  */
 export function releaseRefusal(state: {
   readonly ownServer: string;
@@ -252,7 +254,7 @@ export function releaseRefusal(state: {
   };
 }
 
-/** What etcd logs when a cluster version is applied. */
+/** Logs an applied cluster version with etcd's messages. */
 export function logClusterVersion(
   log: Logger,
   change: {

@@ -1,20 +1,23 @@
 /**
- * When entries reached this member's log, its disk and its store: for those who trace requests.
- * Without them nobody keeps these times. All are monotonic milliseconds.
+ * Records when entries were appended, synced and applied, for request tracing. The times are kept
+ * only when tracing is on. All are monotonic milliseconds.
  */
 
 import { MAX_TIMED_APPENDS } from "./limits.ts";
 
 export interface EntryPhases {
-  /** The entry went into the log's buffer. */
+  /** When the entry was appended to the log's buffer. */
   readonly appendedMs: number;
-  /** It was durable on this disk; null where the majority was without this member. */
+  /**
+   * When the entry became durable locally; null if it was committed by a majority without this
+   * member.
+   */
   readonly syncedMs: number | null;
-  /** It was committed, and its turn to be applied had come. */
+  /** When the committed entry started to be applied. */
   readonly applyingMs: number;
 }
 
-/** Entries that went into the log together. */
+/** Entries that were appended to the log together. */
 interface Append {
   readonly firstIndex: number;
   readonly lastIndex: number;
@@ -23,18 +26,20 @@ interface Append {
 }
 
 export class EntryTimes {
-  /** Of entries that are not applied yet, in the order of writing. */
+  /** Appends with unapplied entries, in write order. */
   #appends: Append[] = [];
   #index = 0;
   #applyingMs = 0;
 
   appended(firstIndex: number, lastIndex: number, nowMs: number): void {
-    // The oldest ones lose their times where nothing is committed for long.
+    // If nothing is committed for a long time, drop the oldest timings.
     if (this.#appends.length >= MAX_TIMED_APPENDS) this.#appends.splice(0, MAX_TIMED_APPENDS / 2);
     this.#appends.push({ firstIndex, lastIndex, appendedMs: nowMs, syncedMs: null });
   }
 
-  /** What is in the log's buffer now; the sync that takes it calls the result when it is done. */
+  /**
+   * Captures the appends currently in the log's buffer. Call the result when their sync completes.
+   */
   syncing(): (nowMs: number) => void {
     const taken = this.#appends.filter(({ syncedMs }) => syncedMs === null);
     return (nowMs) => {
@@ -47,9 +52,12 @@ export class EntryTimes {
     this.#applyingMs = nowMs;
   }
 
-  /** Of the entry that is being applied, while its waiter is settled; null where they are unknown. */
+  /**
+   * Timings of the entry being applied, or null if unknown. Valid while its waiter is being
+   * settled.
+   */
   current(): EntryPhases | null {
-    // An entry may have been written again, by another leader: the last time counts.
+    // Another leader may have overwritten the entry, so use the latest append.
     for (let i = this.#appends.length - 1; i >= 0; i--) {
       const { firstIndex, lastIndex, appendedMs, syncedMs } = this.#appends[i]!;
       if (firstIndex <= this.#index && this.#index <= lastIndex) {
@@ -59,7 +67,7 @@ export class EntryTimes {
     return null;
   }
 
-  /** Forgets what is applied. */
+  /** Drops the timings of entries up to `index`. */
   applied(index: number): void {
     let count = 0;
     while (count < this.#appends.length && this.#appends[count]!.lastIndex <= index) count++;

@@ -1,6 +1,6 @@
 /**
- * The end of a member by an error: the first one counts, and everybody hears of it once. Parts
- * report to it; the member, which holds the parts, listens.
+ * Records a member's fatal error. Only the first error is kept, and it is delivered once.
+ * Components report to this object, and the member that owns them listens.
  */
 export class Failure {
   #error: unknown = null;
@@ -11,13 +11,13 @@ export class Failure {
     return this.#hasHappened;
   }
 
-  /** Calls back with the first error, at once if there is one already. */
+  /** Calls `listener` with the first error, synchronously if it has already occurred. */
   listen(listener: (error: unknown) => void): void {
     this.#listener = listener;
     if (this.#hasHappened) listener(this.#error);
   }
 
-  /** The member cannot go on. Bound: parts take it as a callback. */
+  /** Reports a fatal error. Bound, so that it can be passed as a callback. */
   readonly report = (error: unknown): void => {
     if (this.#hasHappened) return;
     this.#hasHappened = true;
@@ -25,7 +25,7 @@ export class Failure {
     this.#listener?.(error);
   };
 
-  /** Runs work that comes from a timer; what it throws ends the member. Bound, as `report`. */
+  /** Runs a timer callback and reports any exception as fatal. Bound, like `report`. */
   readonly guard = (action: () => void): void => {
     if (this.#hasHappened) return;
     try {

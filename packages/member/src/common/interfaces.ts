@@ -1,7 +1,7 @@
 /**
- * What others may ask of a member, by concern. None of it knows of gRPC, HTTP or sockets: the
- * server's services, the handlers of peers' requests and the simulator all come this way.
- * Everything is called on the one thread of the member, outside apply.
+ * The interfaces of a member, grouped by concern. They are independent of gRPC, HTTP and sockets,
+ * and are used by the server's services, the peer request handlers and the simulator. All calls
+ * happen on the member's single thread, outside apply.
  */
 
 import type { PeerLease } from "@kvorum/peer";
@@ -23,12 +23,13 @@ export interface Waiter {
 }
 
 export interface Proposing {
-  /** Requests that wait for their entries. */
+  /** Number of requests waiting for their entries to be applied. */
   readonly pendingCount: number;
   /**
-   * Proposes a request, here or through the leader; its bytes are copied. The waiter is called
-   * once, perhaps at once: with the outcome, after the entry is durable on a majority and applied.
-   * @param caller - whom the entry is checked for when it is applied; null while auth is off.
+   * Proposes a request, locally or through the leader; its bytes are copied. The waiter is called
+   * once, possibly synchronously. It receives the outcome after the entry is durable on a majority
+   * and applied.
+   * @param caller - the identity to authorize when the entry is applied; null while auth is off.
    */
   propose(
     field: number,
@@ -41,34 +42,37 @@ export interface Proposing {
 
 /** Writes of the v2 API. */
 export interface KeyspaceWriting {
-  /** Calls back once. One that is not wanted any more is not proposed after a wait for a leader. */
+  /** Calls `settled` once. A request canceled while waiting for a leader is not proposed. */
   propose(request: KeyspaceRequest, settled: KeyspaceSettled, isWanted?: () => boolean): void;
 }
 
-/** Gets what the v2 API answers, or why there is no answer. */
+/** Receives the outcome of a v2 request, or the error that prevented one. */
 export type KeyspaceSettled = (
   ...outcome: [error: RequestError, outcome: null] | [error: null, outcome: KeyspaceOutcome]
 ) => void;
 
 export interface Reading {
   /**
-   * True while a linearizable read may be answered at once: this member is the only voter and the
-   * leader, and has applied everything that is committed. Otherwise use `afterReadIndex`.
+   * True while a linearizable read may be served immediately: this member is the only voter and the
+   * leader, and has applied all committed entries. Otherwise use `afterReadIndex`.
    */
   readonly canReadNow: boolean;
-  /** Calls back once, when what was committed at the time of the call is applied, or with why not. */
+  /**
+   * Calls back once: when all entries committed at the time of the call are applied, or with an
+   * error.
+   */
   afterReadIndex(callback: (error: RequestError | null) => void): void;
 }
 
 export interface Leading {
   readonly isLeader: boolean;
-  /** Some member leads, as far as this one knows. */
+  /** Whether this member knows of a leader. */
   readonly hasLeader: boolean;
   /** This member has no vote. */
   readonly isLearner: boolean;
   /**
-   * False after a pause of the process: somebody else may lead by now, and what only a leader may
-   * say needs a read index first.
+   * False after a process pause. Another member may have become leader, so a response that only the
+   * leader may give needs a read index first.
    */
   readonly isTicking: boolean;
   /** Time since the last contact with a leader, sampled at each tick. Infinite before the first. */
@@ -79,11 +83,11 @@ export interface Membership {
   list(): readonly etcdserverpb.Member[];
   /** --strict-reconfig-check. */
   readonly isStrict: boolean;
-  /** What strict checks judge a change by. */
+  /** The cluster state that strict reconfiguration checks use. */
   view(): ReconfigurationView;
   /**
-   * Proposes a change and calls back once with its verdict, when it is applied; there is no
-   * timeout. Returns a function that gives up waiting.
+   * Proposes a change and calls `settled` once with the result when it is applied. There is no
+   * timeout. Returns a function that cancels the wait.
    */
   propose(
     change: Pick<raftpb.ConfChange, "type" | "nodeId" | "context">,
@@ -91,7 +95,7 @@ export interface Membership {
   ): () => void;
 }
 
-/** What only the leader knows of leases, wherever it is. */
+/** Lease operations that only the leader can serve; forwarded to it if necessary. */
 export interface Leases {
   /** Resolves with the granted TTL in seconds. */
   renew(id: bigint, isWanted: () => boolean): Promise<number>;
@@ -99,7 +103,7 @@ export interface Leases {
     question: { readonly id: bigint; readonly keys: boolean },
     isWanted: () => boolean,
   ): Promise<PeerLease>;
-  /** As `renew`, for another member that takes this one for the leader. */
+  /** Like `renew`, for a request forwarded by a peer that considers this member the leader. */
   renewHere(id: bigint): Promise<number>;
   timeToLiveHere(question: { readonly id: bigint; readonly keys: boolean }): Promise<PeerLease>;
 }

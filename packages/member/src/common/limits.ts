@@ -1,4 +1,4 @@
-/** The limits of a member: unit, reason, and what happens at each. */
+/** A member's limits, each with its unit, its reason, and the behavior when it is reached. */
 
 import { assert, BUDGET_MS } from "@kvorum/base";
 import { DEFAULT_TRANSPORT_LIMITS } from "@kvorum/peer";
@@ -7,8 +7,8 @@ import { DEFAULT_MAX_MESSAGE_BYTES } from "@kvorum/raft";
 // Requests on their way into the log ----------------------------------------------------------
 
 /**
- * Base of the request timeout, in milliseconds; two election timeouts come on top. A request
- * without an outcome by then fails, and its effect stays unknown.
+ * Base request timeout in milliseconds; two election timeouts are added to it. A request that times
+ * out fails, and whether it took effect is unknown.
  */
 export const REQUEST_TIMEOUT_BASE_MS = 5000;
 
@@ -18,63 +18,74 @@ export const REQUEST_TIMEOUT_BASE_MS = 5000;
  */
 export const MAX_KEYSPACE_ENTRY_BYTES = 16 << 20;
 
-/** Committed entries that are not applied yet, from which on proposals get TooManyRequests. */
+/**
+ * Backpressure limit on committed but unapplied entries. At it, proposals fail with
+ * TooManyRequests.
+ */
 export const MAX_UNAPPLIED_ENTRIES = 5000;
 
 /**
- * Bytes of batches that are not durable in the backend, from which on proposals get
- * TooManyRequests, and entries of other members are not taken: what the disk does not take fast
- * enough would pile up in memory.
+ * Backpressure limit on unflushed backend bytes. At or above it, proposals fail with
+ * TooManyRequests and entries from peers are dropped, so that a slow disk cannot exhaust memory.
  */
 export const MAX_PENDING_BACKEND_BYTES = 512 << 20;
 
-/** Payload bytes of entries that are not committed, beyond which raft drops proposals. */
+/** Limit on the payload bytes of uncommitted entries. Above it, raft drops proposals. */
 export const MAX_UNCOMMITTED_BYTES = 256 << 20;
 
 /**
- * Messages with proposals of followers that wait here while nobody takes them, and their bytes; of more,
- * raft drops each, and its clients get a timeout.
+ * Limits on the number and bytes of queued proposal messages from followers that cannot be accepted
+ * yet. Raft drops any further messages, and their clients time out.
  */
 export const MAX_FORWARDED = 1000;
 export const MAX_FORWARDED_BYTES = 64 << 20;
 
-/** How long each waits, in milliseconds. */
+/** How long a forwarded proposal may stay queued, in milliseconds. */
 export const FORWARDED_WAIT_MS = 5000;
 
-/** Heartbeats missed, from which on a follower keeps its proposals until it hears of a leader again. */
+/** After this many missed heartbeats, a follower holds its proposals until a leader contacts it. */
 export const MAX_MISSED_HEARTBEATS = 3;
 
-/** Changes of the membership that wait to be applied; more get TooManyRequests. */
+/** Limit on pending membership changes. Further changes fail with TooManyRequests. */
 export const MAX_WAITING_CHANGES = 1000;
 
-/** Writes to the log whose times are kept for traces; of more, the oldest are forgotten. */
+/** Limit on log appends whose timings are kept for tracing. Beyond it, the oldest are dropped. */
 export const MAX_TIMED_APPENDS = 4096;
 
 // Entries on their way to others and into the store --------------------------------------------
 
-/** Bytes of entries handed out to apply at once; large, because a lone member applies in one go. */
+/**
+ * Limit on entry bytes per apply batch. Large, because a single-member cluster applies without
+ * yielding.
+ */
 export const MAX_APPLYING_BYTES = 64 << 20;
 
-/** Bytes sent to a follower that it has not acknowledged, beyond which it gets no more. */
+/** Limit on unacknowledged bytes sent to a follower. Above it, sending pauses. */
 export const MAX_INFLIGHT_BYTES = 8 << 20;
 
-/** How long news of a commit may wait for entries to travel with, in milliseconds. */
+/** How long a commit notification may wait to be piggybacked on entries, in milliseconds. */
 export const COMMIT_NOTICE_WAIT_MS = 2;
 
-/** For so many milliseconds after it has forwarded a request, a follower hears of commits at once. */
+/**
+ * For this many milliseconds after forwarding a request, a follower is notified of commits
+ * immediately.
+ */
 export const FORWARDING_MEMORY_MS = 1000;
 
-/** Followers that wait for a snapshot; of more, raft hears a failure and asks again. */
+/**
+ * Limit on followers waiting for a snapshot. Further requests are reported as failed, and raft
+ * retries.
+ */
 export const MAX_WAITING_SNAPSHOTS = 16;
 
-/** Those of the limits above that bound what is on its way; the simulator reaches them with others. */
+/** The limits that bound in-flight data. The simulator overrides them so that it can reach them. */
 export interface FlowLimits {
   readonly unappliedEntries: number;
   readonly pendingBackendBytes: number;
   readonly uncommittedBytes: number;
   readonly applyingBytes: number;
   readonly inflightBytes: number;
-  /** Of the entries in one message to a follower; at most `inflightBytes`. */
+  /** Limit on entry bytes in one message to a follower; at most `inflightBytes`. */
   readonly messageBytes: number;
 }
 
@@ -92,20 +103,27 @@ export function flowLimits(given: Partial<FlowLimits> = {}): FlowLimits {
 
 // Turns of the event loop ----------------------------------------------------------------------
 
-/** Revisions that a compaction visits in one turn of the event loop: one or two milliseconds. */
+/**
+ * Revisions that a compaction visits per event-loop iteration, which takes one or two milliseconds.
+ */
 export const COMPACTION_TURN_REVISIONS = 250;
 
-/** Records of a removed tree of the v2 keyspace that one turn deletes, and the pause behind it. */
+/**
+ * Records of a removed v2 subtree deleted per event-loop iteration, and the delay between slices.
+ */
 export const CLEANING_SLICE_NODES = 500;
 export const CLEANING_PAUSE_MS = 10;
 
-/** Above this measured time of an fsync, in milliseconds, it moves to the thread pool. */
+/** If the measured fsync latency exceeds this many milliseconds, fsync moves to the thread pool. */
 export const SYNC_INLINE_LIMIT_MS = 2;
 
-/** It stays there for so many milliseconds after one has held the loop too long: such come in series. */
+/**
+ * Milliseconds that fsync stays on the thread pool after blocking the loop; slow fsyncs come in
+ * bursts.
+ */
 export const SYNC_ASIDE_MS = 1000;
 
-/** Milliseconds that nothing may hold the event loop for. */
+/** Upper bound on how long any task may block the event loop, in milliseconds. */
 export const MAX_HOLD_MS = 10;
 
 assert(

@@ -1,4 +1,6 @@
-/** What a member counts and times. Names, labels and bounds are the server's table's. */
+/**
+ * A member's metrics. Their names, labels and buckets are defined in the server's metrics table.
+ */
 
 import type { Counter, Gauge, Histogram, Labelled } from "@kvorum/telemetry";
 
@@ -7,13 +9,13 @@ export interface MemberMetrics {
   readonly heartbeatSendFailures: Counter;
   readonly proposalsFailed: Counter;
   readonly learnerPromoteSuccesses: Counter;
-  /** By reason. */
+  /** Labeled by reason. */
   readonly learnerPromoteFailures: Labelled<Counter>;
-  /** By version of the API, operation and success. */
+  /** Labeled by API version, operation and success. */
   readonly applyDuration: Labelled<Histogram>;
   readonly slowApplies: Counter;
   readonly walFsyncDuration: Histogram;
-  /** Both by cause; see LoopHolds. */
+  /** This and `longestLoopHold` are labeled by cause; see LoopHolds. */
   readonly loopHoldDuration: Labelled<Histogram>;
   readonly longestLoopHold: Labelled<Gauge>;
   readonly backendCommitDuration: Histogram;

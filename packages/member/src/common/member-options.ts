@@ -1,4 +1,4 @@
-/** What a member is made from: settings, places on disk, and the world it lives in. */
+/** The inputs for constructing a member: settings, directories and environment. */
 
 import type { Clock, Random, Timers } from "@kvorum/base";
 import type { PeerReceiver, PeerRequests, PeerTransport } from "@kvorum/peer";
@@ -16,7 +16,9 @@ export type AutoCompactionPolicy =
 
 export interface MemberSettings {
   readonly name: string;
-  /** Release whose behaviour this member has, as in `3.7.1`. Production passes SERVER_VERSION. */
+  /**
+   * The etcd release that this member emulates, such as `3.7.1`. Production passes SERVER_VERSION.
+   */
   readonly serverVersion: string;
   readonly advertisePeerUrls: readonly string[];
   readonly advertiseClientUrls: readonly string[];
@@ -24,71 +26,79 @@ export interface MemberSettings {
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
   readonly preVote: boolean;
-  /** Go on alone: everybody else is removed from the cluster, for good. */
+  /** Continue as a single-member cluster, permanently removing all other members. */
   readonly forceNewCluster: boolean;
-  /** Shorten the first wait for an election once the others are connected. */
+  /** Shorten the first election timeout once peers are connected. */
   readonly initialElectionTickAdvance: boolean;
-  /** Refuse changes of the membership that could cost the quorum. */
+  /** Reject membership changes that could cause quorum loss. */
   readonly strictReconfigCheck: boolean;
-  /** Applied entries between two snapshots of the log. */
+  /** Number of applied entries between log snapshots. */
   readonly snapshotCount: number;
-  /** Entries kept in memory behind a snapshot, for followers that are a little late. */
+  /** Number of entries before a snapshot that are kept in memory for slightly lagging followers. */
   readonly snapshotCatchUpEntries: number;
 
   readonly maxRequestBytes: number;
-  /** As configured: 0 stands for the default of 2 GiB, a negative number for no quota. */
+  /**
+   * The configured quota: 0 means the default of 2 GiB, and a negative number disables the quota.
+   */
   readonly quotaBackendBytes: number;
   readonly maxLearners: number;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
   readonly compactionBatchLimit: number;
   readonly compactionSleepIntervalMs: number;
-  /** Null: only when asked. */
+  /** Null disables automatic compaction. */
   readonly autoCompaction: AutoCompactionPolicy | null;
   /** Feature gate FastLeaseKeepAlive: a known lease is renewed without catching up first. */
   readonly fastLeaseKeepAlive: boolean;
-  /** Feature gate LeaseCheckpoint: what remains of long leases is written down each five minutes. */
+  /**
+   * Feature gate LeaseCheckpoint: checkpoints the remaining TTL of long leases every five minutes.
+   */
   readonly leaseCheckpoints?: boolean;
-  /** Feature gate LeaseCheckpointPersist: below cluster version 3.6 too. */
+  /** Feature gate LeaseCheckpointPersist: persists checkpoints even below cluster version 3.6. */
   readonly leaseCheckpointsPersist?: boolean;
-  /** Feature gate PriorityRequest: leases end though other requests are refused for overload. */
+  /**
+   * Feature gate PriorityRequest: leases are revoked even while overload rejects other requests.
+   */
   readonly priorityRequests?: boolean;
-  /** Between two comparisons of the members' keys by the leader; 0: none. */
+  /** Interval between the leader's periodic corruption checks; 0 disables them. */
   readonly corruptCheckMs: number;
-  /** Between two comparisons of the hashes that compactions left; 0: none. */
+  /** Interval between compact hash checks; 0 disables them. */
   readonly compactHashCheckMs: number;
-  /** Between two looks of the leader whether a downgrade is over; 0: none. */
+  /** Interval between the leader's checks for a finished downgrade; 0 disables them. */
   readonly downgradeCheckMs: number;
   readonly maxWalFiles: number;
   readonly maxSnapshotFiles: number;
   readonly warningApplyDurationMs: number;
-  /** Milliseconds that a simple token lives without use; 300,000 by default. */
+  /** Idle TTL of a simple token in milliseconds; 300,000 by default. */
   readonly authTokenTtlMs?: number;
   /** Chunk sizes of large reads; for the simulator. */
   readonly readSizes?: Partial<ReadSizes>;
   /** Gives the member a separate scheduler with this budget; for the simulator. */
   readonly jobSliceMs?: number;
-  /** Bounds of what is on its way; for the simulator. */
+  /** Overrides the limits on in-flight data; for the simulator. */
   readonly flowLimits?: Partial<FlowLimits>;
-  /** Acknowledged is no longer durable. For tests and throw-away members only. */
+  /** Skips fsync, so acknowledged writes are not durable. For tests and disposable members only. */
   readonly unsafeNoFsync: boolean;
 }
 
-/** Who the member is when it starts without any data; decided before it opens its disk. */
+/** The identity of a member that starts without data. Determined before its disk is opened. */
 export type Bootstrap =
   | {
-      /** It bootstraps a cluster with these members, itself among them. */
+      /** Bootstraps a new cluster with `members`, which include this member. */
       readonly kind: "new";
       readonly memberId: bigint;
       readonly clusterId: bigint;
       readonly members: readonly BootstrapMember[];
     }
   | {
-      /** It joins a cluster that has it as a member already; the leader will send it the log. */
+      /**
+       * Joins a cluster to which this member was already added. The leader will send it the log.
+       */
       readonly kind: "join";
       readonly memberId: bigint;
       readonly clusterId: bigint;
-      /** As the cluster has them. */
+      /** The members as reported by the cluster. */
       readonly members: readonly BootstrapMember[];
     };
 
@@ -99,8 +109,8 @@ export interface BootstrapMember {
 }
 
 /**
- * Everything outside of a member that it can reach: the six seams of the simulator. Production
- * gives it the machine's (open-member.ts), the simulator its own.
+ * All of a member's external dependencies: the six interfaces that the simulator replaces.
+ * Production passes the real implementations (open-member.ts).
  */
 export interface MemberWorld {
   readonly clock: Clock;
@@ -108,15 +118,15 @@ export interface MemberWorld {
   readonly random: Random;
   readonly logger: Logger;
   readonly metrics: MemberMetrics;
-  /** 64 bits that differ from start to start: the seed of hash tables. */
+  /** Hash table seed: 64 bits that differ on every startup. */
   readonly hashSeed: number;
   readonly fileSystem: FileSystem;
-  /** Needed where members of etcd 3.4 may put passwords into the log in clear text. */
+  /** Required if etcd 3.4 members may write plaintext passwords to the log. */
   readonly passwordHasher?: PasswordHasher;
   readonly engine: BackendEngine;
   /** Fetches the records of large responses. By default the main thread does. */
   readonly readers?: RecordReaders;
-  /** Where requests are traced: it learns when entries are written and applied. */
+  /** Set if requests are traced. Records when entries are written and applied. */
   readonly entryTimes?: EntryTimes | undefined;
   /** Called repeatedly while the v2 store is loaded into memory, with its size so far. */
   readonly onV2Loading?: (sizeBytes: number) => void;
@@ -128,15 +138,15 @@ export interface MemberWorld {
   readonly peerRequests: PeerRequests;
 }
 
-/** Directories of one member; `storage` fills them. */
+/** A member's directories. The `storage` package manages their contents. */
 export interface MemberDirectories {
   readonly dataDir: string;
-  /** Apart from the data directory, or null. */
+  /** A separate WAL directory, or null to use the data directory. */
   readonly walDir: string | null;
 }
 
-/** The version whose behaviour this server has. */
+/** The etcd version that this server emulates. */
 export const SERVER_VERSION = "3.7.1";
-/** Cluster and storage version: the same without the patch. */
+/** Cluster and storage version: SERVER_VERSION with a patch level of 0. */
 export const CLUSTER_VERSION = "3.7.0";
 export const DEFAULT_QUOTA_BYTES = 2 ** 31;

@@ -4,7 +4,7 @@ import type { Backend } from "@kvorum/storage";
 import type { RecordBatch } from "@kvorum/store";
 
 export interface RecordReaders {
-  /** Memory for all large reads together. */
+  /** Memory budget shared by all large reads. */
   readonly budgetBytes: number;
   /**
    * Starts a fetch and calls `done` later. Returns false if no thread is available, in which case

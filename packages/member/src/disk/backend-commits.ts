@@ -1,7 +1,7 @@
 /**
- * The rhythm of the backend's batches: a commit when the batch interval has passed since the first
- * change, or at once when the batch has reached its limit of operations. docs/spec/disk-format.md
- * 6.4. The log makes writes durable; this only bounds what a restart has to replay.
+ * Schedules backend commits: one batch interval after the first change, or immediately when the
+ * batch reaches its operation limit. docs/spec/disk-format.md 6.4. Durability comes from the log;
+ * commits only bound how much a restart has to replay.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -15,7 +15,7 @@ export interface BackendCommitsOptions {
     readonly backendBatchLimit: number;
   };
   readonly guarded: (action: () => void) => void;
-  /** After each commit, which becomes durable some time later. */
+  /** Called after each commit. The commit becomes durable later. */
   readonly committed: () => void;
 }
 
@@ -28,7 +28,7 @@ export class BackendCommits {
     this.#options = options;
   }
 
-  /** The batch may have grown. */
+  /** Call when the batch may have grown. Commits now or schedules a commit. */
   touch(): void {
     if (this.#isStopped) return;
     const { backend, settings } = this.#options;

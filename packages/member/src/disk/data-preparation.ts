@@ -1,10 +1,10 @@
 /**
- * What must be settled in a data directory before the member opens it: the database of a Go member is
- * taken over (go-take-over.ts), and one that the leader had sent is installed (received-database.ts).
+ * Prepares a data directory before the member opens it: imports a Go member's database
+ * (go-take-over.ts), or installs a database received from the leader (received-database.ts).
  *
- * A store without its log is refused: a new log beside it would begin another history.
+ * A store without its log is rejected, because a new log would start a divergent history.
  *
- * A crash leaves the directory as it was or the finished result.
+ * A crash leaves the directory either unchanged or fully prepared.
  */
 
 import { join } from "node:path";
@@ -23,15 +23,15 @@ import type { PreparationSettings, PreparationWorld } from "./preparation-task.t
 import { installReceived } from "./received-database.ts";
 
 export interface PreparedData {
-  /** The database of a Go member was taken over just now. */
+  /** Set if this call imported a Go member's database. */
   readonly takenOver: { readonly appliedIndex: number } | null;
-  /** A database of the leader was installed just now. */
+  /** Set if this call installed a database received from the leader. */
   readonly installed: { readonly snapshotIndex: number } | null;
 }
 
 /**
- * Settles the directory. Must be called, and have resolved, before it is opened; takes the
- * directory's lock meanwhile and gives it back.
+ * Prepares the data directory. Must resolve before the directory is opened. Holds the directory's
+ * lock while it runs.
  * @throws StorageError, CorruptionError naming the file.
  */
 export async function prepareData(

@@ -1,8 +1,8 @@
 /**
- * The store as one file, for a follower that lags too far behind and for whoever saves a
- * snapshot: what the last commit holds, while the member goes on. A bbolt file is written beside
- * the store in slices; in the engine's own format the store's file can mostly be read as it is.
- * Everything that is said about it comes from the same view.
+ * Exports the store as a single file, for a follower that is too far behind or a client that saves
+ * a snapshot. The export reflects the last commit, and the member keeps running. A bbolt file is
+ * written incrementally next to the store; in LMDB format the store's file can usually be read
+ * directly. The export's metadata comes from the same view as its data.
  */
 
 import { basename, join } from "node:path";
@@ -31,25 +31,25 @@ export interface ExportedDatabase {
   readonly term: number;
   readonly confState: raftpb.ConfState;
   readonly membership: MembershipState;
-  /** The v2 API's data, which a bbolt file does not hold; null where the database does. */
+  /** The v2 store, which a bbolt file does not contain. Null if the database contains it. */
   readonly keyspace: KeyspaceImage | null;
   readonly sizeBytes: number;
-  /** Absent: bbolt. */
+  /** The file format; bbolt if absent. */
   readonly format?: string;
   read(offset: number, length: number): Uint8Array;
-  /** Lets go of the store, and removes a file that was written for this. */
+  /** Releases the store and removes the temporary file, if any. */
   close(): void;
 }
 
 const EXPORT_PREFIX = "tmp-export-";
 let exportsCount = 0;
 
-/** Files that are being written, with the length that was expected. */
+/** Exports that are being written, with their expected sizes. */
 const unfinished = new WeakMap<Disk, Map<string, number>>();
 
 /**
- * Commits first, so that everything applied by now is in it. Rejects with a StorageError, or with
- * the signal's reason, and leaves no file then.
+ * Exports the store as a bbolt file. Commits first, so that all applied entries are included.
+ * Rejects with a StorageError or the signal's reason, leaving no file behind.
  */
 export async function exportDatabase(
   disk: Disk,
@@ -69,7 +69,7 @@ export async function exportDatabase(
   }
 }
 
-/** What the files will still take of the disk. */
+/** Returns the disk space that the unfinished files still need. */
 function missingBytes({ fileSystem }: Disk, files: ReadonlyMap<string, number>): number {
   let sum = 0;
   for (const [path, expectedBytes] of files) {
@@ -108,8 +108,8 @@ async function writeDatabase(
 }
 
 /**
- * The same as a copy in the engine's own format, for members of the same kind. Rejects with a
- * CorruptionError if the store is corrupt.
+ * Like `exportDatabase`, but in LMDB format, for Kvorum peers. Rejects with a CorruptionError if
+ * the store is corrupt.
  */
 export async function copyDatabase(
   disk: Disk,
@@ -140,7 +140,7 @@ function temporaryPath({ directory }: Disk): string {
   return join(directory.snapDirectory, `${EXPORT_PREFIX}${++exportsCount}`);
 }
 
-/** Whether a path is that of an export's file, which the member can do without. */
+/** Whether `path` is a temporary export file, which the member does not need in order to run. */
 export function isExportFile(path: string): boolean {
   return basename(path).startsWith(EXPORT_PREFIX);
 }

@@ -1,18 +1,18 @@
 /**
- * The few records of a Go member's database that decide how it is taken over.
+ * Reads the few records of a Go member's database that determine how it is imported.
  * docs/spec/disk-format.md 6.
  */
 
 import { bytesToUtf8, CorruptionError } from "@kvorum/base";
 import { BboltReader, type FileSystem, readUint64 } from "@kvorum/storage";
 
-/** What a Go member's database says of itself. */
+/** Metadata stored in a Go member's database. */
 export interface DatabaseFacts {
   readonly consistentIndex: number;
   /** Empty before 3.6. */
   readonly storageVersion: string;
   readonly clusterVersion: string;
-  /** Its bucket `members` is exact, as from 3.6 on. */
+  /** Whether the `members` bucket is authoritative, as it is in 3.6 and later. */
   readonly hasMembers: boolean;
 }
 

@@ -1,9 +1,9 @@
 /**
- * What a member has on disk, opened in an order that is safe: the log first, whose lock keeps a
- * second process away, then the backend, then the store over it. docs/spec/disk-format.md 1 to 3.
+ * Opens a member's on-disk state in a safe order: first the log, whose lock excludes other
+ * processes, then the backend, then the store on top of it. docs/spec/disk-format.md 1 to 3.
  *
- * Where to start: at the newest snapshot record of the log that is committed. Entries behind it
- * go into raft's memory; the store skips those that it already holds.
+ * Recovery starts at the log's newest committed snapshot record. Later entries are loaded into
+ * raft's memory, and the store skips those that it has already applied.
  */
 
 import { assert, CorruptionError } from "@kvorum/base";
@@ -35,7 +35,7 @@ import { bridgeLostTail } from "./lost-tail.ts";
 export interface Disk {
   readonly memberId: bigint;
   readonly clusterId: bigint;
-  /** Not null on a first start: the members to bootstrap the cluster with. */
+  /** The members to bootstrap the cluster with. Non-null only on first startup. */
   readonly initialPeers: readonly Peer[] | null;
   readonly wal: Wal;
   readonly log: MemoryStorage;
@@ -46,7 +46,7 @@ export interface Disk {
   readonly fileSystem: FileSystem;
   /** The snapshot that the log starts from; index 0 for none. */
   readonly snapshot: { readonly index: number; readonly term: number };
-  /** Flushes, if the member ends in good order, and closes everything. */
+  /** Closes everything, flushing first on a graceful shutdown. */
   close(end: { isClean: boolean }): Promise<void>;
 }
 
@@ -145,7 +145,7 @@ export function openDisk(
     };
   } catch (error) {
     closeAll(open).catch(() => {
-      // What failed first is what the caller hears of.
+      // Report the original error, not the failure to close.
     });
     throw error;
   }
@@ -155,7 +155,7 @@ interface Closable {
   close(): void | Promise<void>;
 }
 
-/** The last opened first; each is closed even if another's closing fails. */
+/** Closes in reverse order of opening. Continues after a failure and throws the first error. */
 async function closeAll(open: Closable[]): Promise<void> {
   let failure: unknown = null;
   for (const part of open.reverse()) {
@@ -168,11 +168,11 @@ async function closeAll(open: Closable[]): Promise<void> {
   if (failure !== null) throw failure;
 }
 
-/** The next start is fast with a checkpoint of the key index, and replays nothing. */
+/** Checkpoints the key index and flushes, so that the next startup is fast and replays nothing. */
 function flushAll(backend: Backend, store: Store): Promise<void> {
   if (store.checkpointRevision !== store.revision) {
     for (const _slice of store.writeIndexCheckpoint()) {
-      // Nobody is served any more, so there is nothing to do between slices.
+      // No requests are served anymore, so there is no need to yield between slices.
     }
   }
   return new Promise((resolve, reject) => {
@@ -212,7 +212,7 @@ function createLog(options: {
   };
 }
 
-/** A member that joins begins with an empty log: the leader sends it everything. */
+/** A joining member starts with an empty log and receives everything from the leader. */
 function initialPeersOf(bootstrap: Bootstrap): readonly Peer[] | null {
   if (bootstrap.kind === "join") return null;
   return bootstrap.members.map(({ id, name, peerUrls }) => ({
@@ -246,7 +246,7 @@ function reopenLog(options: {
     onRepair,
   });
   const { NodeID: memberId, ClusterID: clusterId } = etcdserverpb.decodeMetadata(metadata);
-  // A crash right after the log was made: nothing was ever promised, so the bootstrap starts over.
+  // After a crash right after log creation nothing has been acknowledged, so bootstrap again.
   const isEmptyLog = hardState === null && entries.length === 0 && snapshot.index === 0;
   const initialPeers =
     isEmptyLog && bootstrap !== null
@@ -255,7 +255,9 @@ function reopenLog(options: {
   return { memberId, clusterId, initialPeers, wal, snapshot, confState, hardState, entries };
 }
 
-/** The bootstrap of the flags, if it is the one that the log was made for. */
+/**
+ * Returns the initial peers from the flags. Throws if the log was created for a different member.
+ */
 function bootstrapAgain(
   bootstrap: Bootstrap,
   memberId: bigint,
@@ -270,10 +272,10 @@ function bootstrapAgain(
   });
 }
 
-/** The log with everybody else removed from the cluster: --force-new-cluster. */
+/** Applies --force-new-cluster: returns the log with all other members removed. */
 function forced(opened: OpenedLog, store: Store, logger: Logger): OpenedLog {
   const { memberId, wal, snapshot, confState, hardState, entries } = opened;
-  // A member that was just bootstrapped has nobody to remove.
+  // A member that was just bootstrapped has no peers to remove.
   if (opened.initialPeers !== null) return opened;
   const log = forceNewCluster({
     memberId,
@@ -294,9 +296,9 @@ function forced(opened: OpenedLog, store: Store, logger: Logger): OpenedLog {
 }
 
 /**
- * Raft's view of the log. Its configuration is the one that the store holds, which belongs to the
- * store's applied index: the store does not hand out conf changes at or below that again. Only
- * where the store holds none does the snapshot's count. docs/spec/raft.md 17.4 (b).
+ * Builds raft's in-memory log. It uses the store's configuration, which is as of the store's
+ * applied index, because the store does not emit conf changes at or below that index again. The
+ * snapshot's configuration is used only if the store has none. docs/spec/raft.md 17.4 (b).
  */
 function memoryLog(opened: OpenedLog, store: Store): MemoryStorage {
   const { snapshot, hardState, entries } = opened;
@@ -313,7 +315,7 @@ function memoryLog(opened: OpenedLog, store: Store): MemoryStorage {
   if (confState !== null) log.applySnapshot({ data: null, metadata: { ...snapshot, confState } });
   log.append(entries);
   if (hardState !== null) {
-    // A commit index alone is not made durable, and the store may have been faster.
+    // A change of only the commit index is not synced, so the store may be ahead of it.
     const commit = Math.max(hardState.commit, Math.min(store.appliedIndex, log.lastIndex()));
     log.setHardState({ ...hardState, commit });
   }

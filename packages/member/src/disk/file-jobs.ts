@@ -1,6 +1,7 @@
 /**
- * Long work on files beside the log: databases on their way out and in. It hears of the member's
- * end at its next pause, and the member waits until it has let go of its files.
+ * Tracks long-running file work other than the log, such as sending and receiving databases. On
+ * shutdown a job is aborted at its next yield point, and the member waits for it to close its
+ * files.
  */
 
 import { RequestError } from "@kvorum/proto";
@@ -9,7 +10,10 @@ export class FileJobs {
   readonly #stopping = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
 
-  /** Settles as the work does. Rejects with RequestError Stopped, without running it, after `stop`. */
+  /**
+   * Runs `work` and returns its result. After `stop`, rejects with RequestError Stopped without
+   * running it.
+   */
   async run<Result>(work: (signal: AbortSignal) => Promise<Result>): Promise<Result> {
     const { signal } = this.#stopping;
     signal.throwIfAborted();
@@ -22,12 +26,12 @@ export class FileJobs {
     }
   }
 
-  /** Aborts the signal of all work, with RequestError Stopped. */
+  /** Aborts all jobs with RequestError Stopped. */
   stop(): void {
     this.#stopping.abort(new RequestError("Stopped"));
   }
 
-  /** After `stop`: resolves when the last work has settled. */
+  /** Call after `stop`. Resolves when all jobs have settled. */
   async ended(): Promise<void> {
     await Promise.allSettled(this.#running);
   }

@@ -1,20 +1,20 @@
 /**
- * --force-new-cluster: the member goes on alone with the entries that its log has as committed. It
- * appends entries that remove all other members and marks them as committed without a quorum; only an
- * operator may ask for that, since entries that only the others had are lost. Member and cluster keep
- * their ids, and the removed members can never rejoin. docs/spec/apply.md 9.1.
+ * --force-new-cluster: the member continues alone with the committed entries in its log. It appends
+ * entries that remove all other members and marks them committed without a quorum. Only an operator
+ * may request this, because entries that only the other members had are lost. The member and
+ * cluster IDs are kept, and the removed members can never rejoin. docs/spec/apply.md 9.1.
  */
 
 import { raftpb } from "@kvorum/proto";
 import { encodeConfChangeContext } from "@kvorum/store";
 
-/** A log as it was read: what lies behind its start snapshot. */
+/** The log as read from disk, after its start snapshot. */
 export interface ForcedInput {
   readonly memberId: bigint;
-  /** Of the start snapshot; null at index 0. */
+  /** The start snapshot's configuration; null at index 0. */
   readonly confState: Pick<raftpb.ConfState, "voters" | "learners"> | null;
   readonly snapshotIndex: number;
-  /** Null where nothing was ever promised. */
+  /** Null if no hard state was ever persisted. */
   readonly hardState: raftpb.HardState | null;
   /** Ascending from `snapshotIndex` + 1. */
   readonly entries: readonly raftpb.Entry[];
@@ -23,23 +23,23 @@ export interface ForcedInput {
 }
 
 export interface ForcedLog {
-  /** With the commit index behind the last of `entries`. */
+  /** The new hard state, in which all of `entries` are committed. */
   readonly hardState: raftpb.HardState;
-  /** All that is left, with the new ones at the end. */
+  /** The retained entries, followed by the new ones. */
   readonly entries: readonly raftpb.Entry[];
-  /** To be written to the log; they replace what stands at their indices. */
+  /** The entries to write to the log. They replace any existing entries at their indices. */
   readonly appended: readonly raftpb.Entry[];
-  /** How many entries at the end were not committed, and are given up. */
+  /** Number of uncommitted entries discarded from the end of the log. */
   readonly droppedCount: number;
   readonly removedIds: readonly bigint[];
 }
 
-/** The peer URL of a member that its own configuration does not know. */
+/** Peer URL used if this member is missing from its own configuration. */
 const DEFAULT_PEER_URL = "http://localhost:2380";
 
 const { ConfChangeAddNode, ConfChangeAddLearnerNode, ConfChangeRemoveNode } = raftpb.ConfChangeType;
 
-/** What must become of the log. Pure; see `writeForcedLog` for the disk. */
+/** Computes the new log. Pure; `writeForcedLog` persists the result. */
 export function forceNewCluster(input: ForcedInput): ForcedLog {
   const { memberId, snapshotIndex, consistentIndex } = input;
   const before = input.hardState ?? raftpb.createHardState();
@@ -76,7 +76,7 @@ export function forceNewCluster(input: ForcedInput): ForcedLog {
   };
 }
 
-/** Everybody whom the configuration names, ascending: voters and learners alike. */
+/** Returns the IDs of all voters and learners in the configuration, in ascending order. */
 function idsOf(
   input: ForcedInput,
   entries: readonly raftpb.Entry[],
@@ -95,22 +95,24 @@ function idsOf(
   return { ids: [...ids].sort((a, b) => (a < b ? -1 : 1)), learners };
 }
 
-/** A member that the configuration does not know is added; a learner alone could never lead. */
+/**
+ * Context that adds this member if it is missing, or promotes it, since a lone learner cannot lead.
+ */
 function ownContext(id: bigint, isLearner: boolean): Uint8Array {
   const peerUrls = isLearner ? [] : [DEFAULT_PEER_URL];
   const member = { id, name: "", peerUrls, clientUrls: [], isLearner: false };
   return encodeConfChangeContext({ member, isPromote: isLearner });
 }
 
-/** What is needed of the log. */
+/** The subset of the WAL that `writeForcedLog` needs. */
 export interface ForcedLogWriter {
   append(batch: { entries: readonly raftpb.Entry[]; hardState: raftpb.HardState | null }): void;
   sync(): void;
 }
 
 /**
- * Writes it; durable on return. A crash before that leaves entries that are not committed, and the
- * next start with the flag begins anew.
+ * Writes and syncs the new entries. A crash before that leaves only uncommitted entries, and the
+ * next startup with the flag starts over.
  */
 export function writeForcedLog(wal: ForcedLogWriter, forced: ForcedLog): void {
   wal.append({ entries: forced.appended, hardState: forced.hardState });

@@ -1,10 +1,10 @@
 /**
- * The database of a Go member (releases 3.4 to 3.7) is taken over: its content goes into a store of
- * ours, and with it, in one step, the membership and raft's configuration as of its applied index.
- * Log entries behind that index are left to the store, which applies them when it opens.
+ * Imports the database of a Go member (releases 3.4 to 3.7) into a Kvorum store, atomically with
+ * the membership and raft configuration as of its applied index. The store applies later log
+ * entries when it opens.
  *
- * What cannot be carried over is refused, with the file and the reason, before anything is changed:
- * v2 user data, unknown buckets, databases of newer releases, a member that still runs.
+ * Anything that cannot be imported is rejected before any change, with the file and the reason: v2
+ * user data, unknown buckets, databases of newer releases, a member that is still running.
  * docs/spec/disk-format.md 2, 4 and 8; docs/spec/apply.md 3 and 9.
  */
 
@@ -40,7 +40,7 @@ import {
   treeOf,
 } from "./preparation-task.ts";
 
-/** Null: an earlier start had done it, all but the last renames. */
+/** Imports the database. Returns null if an earlier startup had done all but the final renames. */
 export async function takeOverGoMember(
   task: PreparationTask,
 ): Promise<{ readonly appliedIndex: number } | null> {
@@ -54,7 +54,7 @@ export async function takeOverGoMember(
       `its log is not in ${walDirectory}; if it has a separate directory, pass --wal-dir`,
     );
   }
-  // A Go member locks its log as we do: while it runs, this ends here.
+  // Go etcd uses the same log lock, so this fails if it is still running.
   const log = LockedLog.open({
     fileSystem,
     directory: walDirectory,
@@ -108,9 +108,10 @@ export async function takeOverGoMember(
 }
 
 /**
- * A restore puts the log beside the database, where a start with --wal-dir does not look: with the old
- * log, the member would go on from before the restore. What was left there when a log moved to a disk
- * of its own ends before the database does, and is in nobody's way.
+ * Rejects an ambiguous second log. A restore writes its log next to the database, which a startup
+ * with --wal-dir ignores, so the member would resume from the old log's state before the restore. A
+ * log left over from moving the WAL to a dedicated disk ends before the database does and is
+ * harmless.
  */
 function refuseSecondLog(
   { directory, world: { fileSystem } }: PreparationTask,
@@ -129,7 +130,10 @@ function refuseSecondLog(
   );
 }
 
-/** -1 where nobody could have restored to it. The log in use is locked. */
+/**
+ * Returns the log's commit index, or -1 if it is corrupt or locked (the log in use), and so not
+ * from a restore.
+ */
 function committedIndexOf(fileSystem: FileSystem, directory: string): number {
   try {
     const log = LockedLog.open({ fileSystem, directory, mayRepair: false });
@@ -145,9 +149,9 @@ function committedIndexOf(fileSystem: FileSystem, directory: string): number {
 interface StartState {
   readonly marker: SnapshotMarker;
   readonly confState: StoredConfState;
-  /** The v2 API's data; empty where releases from 3.6 have none. */
+  /** The v2 store; empty for 3.6 and later, which have none. */
   readonly keyspace: KeyspaceImage;
-  /** Null: the database's own records count, as for releases from 3.6. */
+  /** Null if the database's records are authoritative, as in 3.6 and later. */
   readonly membership: MembershipState | null;
 }
 
@@ -155,7 +159,7 @@ interface Plan {
   readonly source: string;
   readonly snapshotIndex: number;
   readonly applied: SnapshotMarker;
-  /** Both null: as the database has them. */
+  /** This and `confState` are both null if the database's values are used. */
   readonly membership: MembershipState | null;
   readonly confState: StoredConfState | null;
   readonly keyspace: KeyspaceImage;
@@ -170,7 +174,7 @@ function planTakeOver(task: PreparationTask, log: LockedLog): Plan {
   const start = chooseStart(task, log, facts);
   const { marker } = start;
   if (facts.consistentIndex < marker.index) {
-    // A crash came between a snapshot's record and the exchange of the database.
+    // The member crashed after recording a snapshot but before swapping in its database.
     const received = snapshotFiles.databasePath(marker.index);
     if (fileSystem.status(received) === null) {
       throw new CorruptionError(
@@ -196,7 +200,7 @@ function planTakeOver(task: PreparationTask, log: LockedLog): Plan {
     replayMembership({
       start: { ...start, membership: start.membership ?? NOBODY },
       entries,
-      // Where the database's own records count, the log is only looked through.
+      // If the database's records are authoritative, only validate the log.
       index: start.membership === null ? 0 : index,
       maxLearners: settings.maxLearners,
     }),
@@ -214,8 +218,8 @@ function planTakeOver(task: PreparationTask, log: LockedLog): Plan {
 const NOBODY: MembershipState = { members: [], removedIds: [], clusterVersion: null };
 
 /**
- * The newest snapshot that the log records and whose file can be read. From 3.6 on the file may be
- * missing, since the database says who the members are.
+ * Chooses the newest snapshot that the log records and whose file is readable. In 3.6 and later the
+ * file may be missing, because the database holds the membership.
  */
 function chooseStart(task: PreparationTask, log: LockedLog, facts: DatabaseFacts): StartState {
   const { snapshotFiles } = task;
@@ -245,10 +249,10 @@ function chooseStart(task: PreparationTask, log: LockedLog, facts: DatabaseFacts
   };
 }
 
-/** Its index is settled with the first request of the v2 API. */
+/** A v2 store whose index is determined by the first v2 request. */
 const UNKNOWN_KEYSPACE: KeyspaceImage = { ...EMPTY_KEYSPACE, isSettled: false };
 
-/** Into the new store, before it counts. */
+/** Writes the membership, v2 store and applied index to the new store before it is activated. */
 function amend(backend: Backend, plan: Plan, task: PreparationTask): void {
   const { maxLearners } = task.settings;
   if (plan.membership !== null) new Members({ backend, maxLearners }).replace(plan.membership);

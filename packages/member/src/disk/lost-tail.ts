@@ -1,12 +1,12 @@
 /**
- * A log that ends before what the store holds. The log is always written first, so a disk has lost
- * sectors that it had called durable, as some do in a power cut. The store is whole up to its own
- * index, and a member whose vote alone decides may go on from there: nobody else can know more. The
- * log then begins anew behind a snapshot of the store, so that nobody is ever sent the gap.
+ * Recovery from a log that ends before the store's applied index. The log is always written first,
+ * so the disk must have lost synced sectors, as some do on power failure. The store is complete up
+ * to its applied index, and a sole voter may continue from there, because no other member can have
+ * more. The log then restarts after a snapshot of the store, so that the gap is never replicated.
  *
- * With other voters it is refused: what this member had promised them is lost as well. So is a log
- * that is empty, which is rather one that was begun beside the store while the store's own has
- * another directory. --force-new-cluster says that what is missing is lost for good.
+ * Recovery is rejected if there are other voters, because this member's promises to them are also
+ * lost. It is also rejected if the log is empty, which more likely means that the real log is in
+ * another directory. --force-new-cluster declares the missing data permanently lost.
  */
 
 import { CorruptionError } from "@kvorum/base";
@@ -16,12 +16,12 @@ import type { SnapshotFiles, Wal } from "@kvorum/storage";
 import { encodeSnapshotTree, type Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 
-/** The way out where a store's log is nowhere. */
+/** Recovery advice for a store whose log is missing. */
 export const LOST_LOG_ADVICE =
   "If the log is lost, remove this member from the cluster and add it again with an empty data " +
   "directory; if no other member is left, start it once with --force-new-cluster";
 
-/** What of an opened log changes. */
+/** The parts of an opened log that recovery uses or changes. */
 export interface LogState {
   readonly memberId: bigint;
   readonly initialPeers: readonly Peer[] | null;
@@ -32,13 +32,13 @@ export interface LogState {
   readonly entries: readonly raftpb.Entry[];
 }
 
-/** @throws CorruptionError where others may have been promised what is lost. */
+/** @throws CorruptionError if the lost entries may have been acknowledged to other members. */
 export function bridgeLostTail<Opened extends LogState>(
   opened: Opened,
   options: {
     readonly store: Pick<Store, "appliedIndex" | "appliedTerm" | "confState" | "members">;
     readonly snapshotFiles: Pick<SnapshotFiles, "save">;
-    /** --force-new-cluster: the operator answers for the others. */
+    /** --force-new-cluster: the operator takes responsibility for the other members. */
     readonly isForced: boolean;
     readonly file: string;
     readonly logger: Pick<Logger, "warn">;
@@ -86,7 +86,7 @@ export function bridgeLostTail<Opened extends LogState>(
     "log-index": lastIndex,
     "database-index": index,
   });
-  // An empty log would bootstrap the cluster that the store has already.
+  // An empty log would otherwise bootstrap a cluster that already exists in the store.
   const initialPeers = null;
   return { ...opened, initialPeers, snapshot: { index, term }, confState, hardState, entries: [] };
 }

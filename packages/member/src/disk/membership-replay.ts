@@ -1,10 +1,9 @@
 /**
- * Membership, raft's configuration and the v2 API's data at an index, from a snapshot and the log
- * behind it. A Go
- * member of 3.4 or 3.5 has them nowhere else: the records in its database are a shadow that may
- * run ahead of the keys or be stale. docs/spec/disk-format.md 2.1; docs/spec/apply.md 3 and 4.1.
+ * Reconstructs the membership, raft configuration and v2 store at an index from a snapshot and the
+ * log after it. Go etcd 3.4 and 3.5 have no other reliable copy: their database records may be
+ * stale or ahead of the keys. docs/spec/disk-format.md 2.1; docs/spec/apply.md 3 and 4.1.
  *
- * The verdicts on configuration changes are those of apply, since the same code gives them.
+ * Configuration changes are accepted or rejected by the same code that apply uses.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -27,7 +26,7 @@ import {
 export interface MembershipAt {
   readonly membership: MembershipState;
   readonly confState: StoredConfState;
-  /** The v2 API's data. */
+  /** The v2 store. */
   readonly keyspace: KeyspaceImage;
 }
 
@@ -46,12 +45,12 @@ const { EntryConfChange, EntryNormal } = raftpb.EntryType;
 const { ConfChangeAddNode, ConfChangeAddLearnerNode, ConfChangeRemoveNode } = raftpb.ConfChangeType;
 
 /**
- * The state at `index`. All entries are looked at, also those behind it.
- * @throws UnsupportedEntry on joint changes, and bytes that are no request;
- * CorruptionError on a configuration change that cannot be read.
+ * Returns the state at `index`. Validates all entries, including those after `index`.
+ * @throws UnsupportedEntry on joint changes and on data that is not a valid request;
+ *   CorruptionError on an unreadable configuration change.
  */
 export function replayMembership(options: {
-  /** What the snapshot holds that the entries follow. */
+  /** The state in the snapshot that precedes `entries`. */
   readonly start: MembershipAt;
   readonly entries: readonly raftpb.Entry[];
   readonly index: number;

@@ -1,6 +1,4 @@
-/**
- * What the steps that settle a data directory work on (data-preparation.ts), and what they read alike.
- */
+/** Types and helpers shared by the steps that prepare a data directory (data-preparation.ts). */
 
 import { CorruptionError } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
@@ -21,7 +19,7 @@ export interface PreparationTask {
   readonly world: PreparationWorld;
 }
 
-/** What a snapshot file says; null where it says nothing. */
+/** Decodes a snapshot file's v2 tree. Returns null if it has no data or no members. */
 export function treeOf(
   { snapshotFiles }: PreparationTask,
   file: raftpb.Snapshot,

@@ -1,6 +1,6 @@
 /**
- * A database that the leader sent, and whose snapshot the log records, is installed when a crash came
- * between the record and the installation. docs/spec/apply.md 9.
+ * Installs a database received from the leader if the member crashed after recording its snapshot
+ * in the log but before installing it. docs/spec/apply.md 9.
  */
 
 import { CorruptionError } from "@kvorum/base";
@@ -16,7 +16,7 @@ import {
 import { encodeConfState, Members, writeKeyspaceImage } from "@kvorum/store";
 import { type PreparationTask, storedConfState, treeOf } from "./preparation-task.ts";
 
-/** Null: there was nothing to install. */
+/** Installs a pending received database. Returns null if there was none. */
 export async function installReceived(
   task: PreparationTask,
 ): Promise<{ readonly snapshotIndex: number } | null> {
@@ -50,7 +50,10 @@ export async function installReceived(
   return { snapshotIndex: index };
 }
 
-/** Gives the store what was received for the snapshot; returns the file, or null where none is due. */
+/**
+ * Replaces the store with the snapshot's received database. Returns its path, or null if not
+ * needed.
+ */
 async function replaceOlder(
   backend: Backend,
   start: StartSnapshot,
@@ -61,7 +64,7 @@ async function replaceOlder(
   const { marker, confState } = start;
   const stored = backend.get("meta", metaKeys.consistentIndex);
   const appliedIndex = stored === undefined ? 0 : readUint64(stored, 0);
-  // At the same index the exchange was made, but what follows it may not have been durable.
+  // At an equal index the swap happened, but the writes after it may not have been durable.
   if (confState === null || appliedIndex > marker.index) return null;
   const copyPath = snapshotFiles.copyPath(marker.index);
   if (engine.copies !== undefined && fileSystem.status(copyPath) !== null) {
@@ -81,7 +84,7 @@ async function replaceOlder(
   return path;
 }
 
-/** A store of ours from the bbolt file at `path`, with the membership of the snapshot's file. */
+/** Builds a Kvorum store from the bbolt file at `path`, with the snapshot file's membership. */
 function buildStore(
   path: string,
   { marker, confState, file }: StartSnapshot & { readonly confState: raftpb.ConfState },

@@ -1,9 +1,9 @@
 /**
- * Puts the leader's snapshot in the place of the store once raft has taken it: first the record,
- * durably, then, when the log is synced, the store that was built beside the present one.
+ * Replaces the store with the leader's snapshot once raft has accepted it. The snapshot record is
+ * persisted first. After the log is synced, the store built next to the current one is swapped in.
  *
- * A crash in between is settled at the next start, from the database file, which stays until the
- * replacement is durable.
+ * After a crash between the two steps, the next startup recovers from the database file, which is
+ * kept until the replacement is durable.
  */
 
 import type { raftpb } from "@kvorum/proto";
@@ -12,13 +12,13 @@ import type { SnapshotTree } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { Disk } from "./disk.ts";
 
-/** A snapshot whose database has arrived and become a store of ours. */
+/** A snapshot whose database has been received and converted to a Kvorum store. */
 export interface ArrivedStore {
   readonly index: number;
   readonly built: BuiltStore;
-  /** The store came as it is, and not as a bbolt file. */
+  /** Whether the store arrived in LMDB format rather than as a bbolt file. */
   readonly isCopy: boolean;
-  /** What the leader's message says beside the database; null where the database says it. */
+  /** The v2 tree from the leader's message; null if the database contains that data. */
   readonly tree: SnapshotTree | null;
 }
 
@@ -36,12 +36,12 @@ export class StoreReplacement {
     this.#options = options;
   }
 
-  /** Keeps the record apart from the log, where a restart finds the database that belongs to it. */
+  /** Saves the snapshot file outside the log, so that a restart can find the matching database. */
   save(snapshot: raftpb.Snapshot): void {
     this.#options.disk.snapshotFiles.save(snapshot);
   }
 
-  /** Calls back in the turn in which the store is the new one. */
+  /** Swaps in the new store, and calls `done` in the same event-loop iteration as the swap. */
   install(snapshot: raftpb.Snapshot, arrived: ArrivedStore, done: () => void): void {
     const { disk, failed, logger } = this.#options;
     const { built, isCopy, tree } = arrived;
@@ -52,7 +52,8 @@ export class StoreReplacement {
       "incoming-leader-snapshot-term": term,
     };
     logger.info("applying snapshot", fields);
-    // Also while the member stops, which waits for this: the store and its backend stay one.
+    // Also runs during shutdown, which waits for it: the store and its backend must stay
+    // consistent.
     disk.backend.replace(built, (error) => {
       if (error !== null) {
         failed(error);
@@ -64,7 +65,7 @@ export class StoreReplacement {
           term,
           confState: confState!,
           membership: tree,
-          // A copy of a store holds the keyspace.
+          // An LMDB copy already contains the v2 store.
           keyspace: isCopy ? null : (tree?.keyspace ?? null),
         });
         built.discard();

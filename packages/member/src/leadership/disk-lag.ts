@@ -1,11 +1,11 @@
 /**
- * Whether the disk of a leader holds its cluster up: the others have stored and committed an entry
- * long ago that this one has not. It can apply nothing then, and answer neither writes nor renewals
- * of leases, while its heartbeats keep the others from electing somebody better.
+ * Detects a leader whose slow disk stalls the cluster: its peers stored and committed an entry long
+ * ago that it has not yet stored. Such a leader cannot apply entries or respond to writes and lease
+ * renewals, while its heartbeats prevent the election of a healthier member.
  */
 export class DiskLag {
   readonly #maxTicks: number;
-  /** The entry that is waited for; nothing is while the disk has what is committed. */
+  /** The committed index that the disk has yet to reach. Inactive while the disk is caught up. */
   #awaitedIndex = 0;
   #ticks = 0;
 
@@ -13,7 +13,7 @@ export class DiskLag {
     this.#maxTicks = maxTicks;
   }
 
-  /** To be asked with each tick of a leader; true once in `maxTicks` of them. */
+  /** Call on each tick while leader. Returns true once per `maxTicks` ticks of lag. */
   isTooLong({ stored, committed }: { stored: number; committed: number }): boolean {
     if (stored >= this.#awaitedIndex) {
       this.#awaitedIndex = committed;
@@ -24,7 +24,7 @@ export class DiskLag {
     return true;
   }
 
-  /** This member does not lead. */
+  /** Resets the state. Call when this member is not the leader. */
   forget(): void {
     this.#awaitedIndex = 0;
   }

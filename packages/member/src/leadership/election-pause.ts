@@ -1,19 +1,22 @@
 /**
- * When the clock of elections stands still: while a vote of this member waits for its disk, and then
- * for as long again, which is what the disks of the others may take. Otherwise each election would
- * run out before it is decided where a sync takes longer than an election timeout.
+ * Suspends the election timer while this member's vote is being synced, and then for the same time
+ * again to allow for the peers' disks. Otherwise, if a sync takes longer than the election timeout,
+ * every election would time out before it is decided.
  */
 export class ElectionPause {
   readonly #maxTicks: number;
-  /** Ticks that are still to be left out once the vote is stored. */
+  /** Ticks still to skip after the vote is persisted. */
   #ticks = 0;
 
-  /** @param maxTicks - how many are left out behind a vote at most, since that disk may have hung once. */
+  /**
+   * @param maxTicks - the most ticks to skip after a vote, since the disk stall may have been a
+   *   one-off.
+   */
   constructor(maxTicks: number) {
     this.#maxTicks = maxTicks;
   }
 
-  /** To be asked once before each tick of raft; true: leave it out. */
+  /** Call once before each raft tick. Returns true if the tick should be skipped. */
   takesTick({ hasLeader, isVoting }: { hasLeader: boolean; isVoting: boolean }): boolean {
     if (hasLeader) {
       this.#ticks = 0;

@@ -1,25 +1,25 @@
 /**
- * Forwarding to the leader: what only the leader can do is done here while this member leads, and
- * asked of the leader's peer URLs otherwise, again and again until the request timeout,
- * with a short pause between two tries: an election may be on. docs/spec/peer-protocol.md 8.
+ * Runs leader-only operations locally if this member is the leader, and otherwise forwards them to
+ * the leader's peer URLs. Retries with a short delay until the request timeout, because an election
+ * may be in progress. docs/spec/peer-protocol.md 8.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import { PeerRequestError } from "@kvorum/peer";
 import { type ErrorCode, RequestError } from "@kvorum/proto";
 
-/** Between two tries to reach the leader. */
+/** Delay between attempts to reach the leader. */
 const RETRY_PAUSE_MS = 50;
 /** How long apply may take to catch up. */
 const APPLY_WAIT_MS = 1000;
-/** Between two looks how far apply has come. */
+/** Interval for polling the applied index. */
 const APPLY_LOOK_MS = 5;
 
 export interface LeaderForwardingPorts {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly isLeader: () => boolean;
-  /** Peer URLs of the member that leads; null while none is known. */
+  /** The leader's peer URLs; null while no leader is known. */
   readonly leaderUrls: () => readonly string[] | null;
   readonly committedIndex: () => number;
   readonly appliedIndex: () => number;
@@ -29,14 +29,14 @@ export interface LeaderForwardingPorts {
 export interface LeaderQuestion<T> {
   readonly here: () => Promise<T>;
   readonly there: (urls: readonly string[], limits: { readonly timeoutMs: number }) => Promise<T>;
-  /** False once nobody waits for the answer. */
+  /** False once the caller has canceled. */
   readonly isWanted: () => boolean;
 }
 
 export class LeaderForwarding {
   readonly #ports: LeaderForwardingPorts;
   readonly #pauses = new Map<TimerHandle, () => void>();
-  /** Each gives up a question that the leader has not answered yet. */
+  /** Abort functions of the forwarded requests in flight. */
   readonly #asked = new Set<() => void>();
   #isStopped = false;
 
@@ -49,8 +49,9 @@ export class LeaderForwarding {
   }
 
   /**
-   * Rejects with what `here` or `there` gave as a verdict; after the request timeout with Timeout,
-   * or NoLeader where none is known; Canceled where the answer is not wanted any more, Stopped.
+   * Runs the operation on the leader. Rejects with any non-retryable error from `here` or `there`;
+   * with Timeout after the request timeout, or NoLeader if no leader is known by then; with
+   * Canceled if the caller has canceled; or with Stopped.
    */
   async ask<T>({ here, there, isWanted }: LeaderQuestion<T>): Promise<T> {
     const { clock, isLeader, leaderUrls, requestTimeoutMs } = this.#ports;
@@ -75,8 +76,8 @@ export class LeaderForwarding {
   }
 
   /**
-   * Another member leads. What the last leader was asked goes to the next one, for it may be cut off
-   * or stand still, and never answer. Only for questions that may be answered twice.
+   * Call when the leader changes. Retries in-flight requests on the new leader, because the old one
+   * may be partitioned or stalled and never respond. Use only for idempotent requests.
    */
   leaderChanged(): void {
     for (const giveUp of this.#asked) giveUp();
@@ -91,8 +92,8 @@ export class LeaderForwarding {
   }
 
   /**
-   * Waits until all is applied that is known to be committed now. Rejects with
-   * TimeoutWaitAppliedIndex, Stopped.
+   * Waits until all entries currently known to be committed are applied. Rejects with
+   * TimeoutWaitAppliedIndex or Stopped.
    */
   async catchUp(): Promise<void> {
     const { clock, appliedIndex, committedIndex } = this.#ports;
@@ -106,7 +107,7 @@ export class LeaderForwarding {
     } while (appliedIndex() < index);
   }
 
-  /** Whoever waits is told that the member stops. */
+  /** Wakes waiting callers, which then fail with Stopped. */
   stop(): void {
     this.#isStopped = true;
     for (const [timer, wake] of this.#pauses) {
@@ -128,7 +129,7 @@ export class LeaderForwarding {
   }
 }
 
-/** Another try, perhaps at another member, may succeed. */
+/** Whether a retry, possibly on another member, may succeed. */
 function mayRetry(error: unknown): boolean {
   return (
     error instanceof PeerRequestError ||

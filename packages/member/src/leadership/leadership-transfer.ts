@@ -1,7 +1,7 @@
 /**
- * Handing the leadership over: asked for by an operator, or before this member stops. Raft gives up
- * by itself after an election timeout; who waits here is told when another member leads, and gives
- * up on its own account.
+ * Leadership transfer, on an operator's request or before shutdown. Raft aborts a transfer after an
+ * election timeout. Callers are notified only when the target becomes leader, so they need their
+ * own timeout.
  */
 
 import type { RawNode } from "@kvorum/raft";
@@ -22,7 +22,10 @@ export class LeadershipTransfer {
     this.#loop = options.loop;
   }
 
-  /** Calls back once `target` leads. Returns a function that gives up waiting. */
+  /**
+   * Starts a transfer and calls `done` once `target` is the leader. Returns a function that cancels
+   * the wait.
+   */
   start(target: bigint, done: () => void): () => void {
     const waiting = { target, done };
     this.#waiting.push(waiting);

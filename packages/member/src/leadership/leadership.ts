@@ -1,7 +1,7 @@
 /**
- * Who leads, as this member sees it, and the clock that elections run by: ticks, the shortcut to
- * the first election, heartbeats that come late, and what a change of the leader tells those whose
- * requests got no answer. docs/spec/apply.md 9; docs/spec/api.md 12.3.
+ * Tracks the leader as seen by this member and drives the election clock. Handles ticks, the
+ * initial election tick advance and late heartbeats, and chooses the error for requests that time
+ * out around a leader change. docs/spec/apply.md 9; docs/spec/api.md 12.3.
  */
 
 import type { Clock, Timers } from "@kvorum/base";
@@ -18,15 +18,15 @@ import { DiskLag } from "./disk-lag.ts";
 import { ElectionPause } from "./election-pause.ts";
 import { Ticker } from "./ticker.ts";
 
-/** The first election is hastened at most that long after the start. */
+/** How long after startup the first election may still be fast-forwarded. */
 const ELECTION_ADVANCE_MS = 5000;
 
-/** Election timeouts for which elections wait at most for the disks of others. */
+/** The longest that elections wait for peers' disks, in election timeouts. */
 const MAX_PAUSED_ELECTIONS = 5;
 
 /**
- * Election timeouts for which the disk of a leader may be behind. Where all disks are slow, one or the
- * other is behind for shorter times, and another leader would be no better.
+ * How long a leader's disk may lag, in election timeouts. If all disks are slow, each lags briefly
+ * now and then, and a different leader would be no better.
  */
 const MAX_DISK_LAG_ELECTIONS = 3;
 
@@ -51,7 +51,7 @@ export class Leadership implements Leading {
   readonly #ticker: Ticker;
   readonly #pause: ElectionPause;
   readonly #diskLag: DiskLag;
-  /** Members that were asked in vain to take over from the own disk. */
+  /** Leadership transfers attempted so far because the local disk lags. */
   #handoversCount = 0;
   #isLeader = false;
   #isOnlyVoter = false;
@@ -60,7 +60,7 @@ export class Leadership implements Leading {
   #leaderContactMs = Number.NEGATIVE_INFINITY;
   #previousTickMs = Number.NEGATIVE_INFINITY;
   #afterTick: (nowMs: number) => void = () => {};
-  /** Until when the first election may be hastened; null when that is settled. */
+  /** Deadline for fast-forwarding the first election; null once that no longer applies. */
   #advanceUntilMs: number | null = null;
 
   constructor(options: LeadershipOptions) {
@@ -96,12 +96,12 @@ export class Leadership implements Leading {
     return this.#options.node.isLearner;
   }
 
-  /** Nobody else can vote. */
+  /** Whether this member is the only voter. */
   get isOnlyVoter(): boolean {
     return this.#isOnlyVoter;
   }
 
-  /** The last tick is not long ago: the process was not paused. */
+  /** Whether the last tick was recent, meaning that the process was not paused. */
   get isTicking(): boolean {
     return this.#ticker.isOnTime;
   }
@@ -118,7 +118,7 @@ export class Leadership implements Leading {
       this.#advanceUntilMs = clock.monotonicMs() + ELECTION_ADVANCE_MS;
     }
     loop.run(() => {
-      // Nobody else can vote, so there is nothing to wait for.
+      // The only voter need not wait for an election timeout.
       if (this.#isOnlyVoter) node.campaign();
     });
     this.#ticker.start();
@@ -134,7 +134,7 @@ export class Leadership implements Leading {
     this.#isOnlyVoter = voters.length === 1 && voters[0] === id;
   }
 
-  /** @param leaderId - 0 while there is none. */
+  /** @param leaderId - 0 while there is no leader. */
   leaderChanged(leaderId: bigint): void {
     const { id, clock, metrics } = this.#options;
     const wasLeader = this.#isLeader;
@@ -143,7 +143,7 @@ export class Leadership implements Leading {
     if (this.#isLeader && !wasLeader) this.#leadingSinceMs = clock.monotonicMs();
   }
 
-  /** Why a proposal got no answer in time. */
+  /** Returns the error that best explains why a proposal timed out. */
   timeoutError(proposedMs: number): RequestError {
     const { links, loop, settings } = this.#options;
     const { leaderId } = loop;
@@ -174,7 +174,7 @@ export class Leadership implements Leading {
     this.#afterTick(nowMs);
   }
 
-  /** Hands over where others could go on without this member's disk. */
+  /** Transfers leadership if the local disk lags while the other members keep committing. */
   #watchDisk(nowMs: number): void {
     const { id, links, logger, node } = this.#options;
     if (!this.#isLeader) {
@@ -190,7 +190,7 @@ export class Leadership implements Leading {
         (one) => one.id !== id && !one.isLearner && links.isActiveSince(one.id, nowMs),
       )
       .sort((a, b) => b.match - a.match);
-    // One after the other: the disk of the best may hang as well.
+    // Try the candidates round-robin, because the best one's disk may also be stalled.
     const target = others[this.#handoversCount++ % others.length];
     if (target === undefined) return;
     logger.warn("handing over the leadership: the disk is behind those of the others", {
@@ -200,7 +200,7 @@ export class Leadership implements Leading {
     node.transferLeader(target.id);
   }
 
-  /** Only where heartbeats have somebody to go to. */
+  /** Reports a late heartbeat, unless this member is the only voter. */
   #onLateHeartbeat(sinceMs: number): void {
     if (this.#isOnlyVoter) return;
     const { logger, metrics, settings } = this.#options;
@@ -217,7 +217,7 @@ export class Leadership implements Leading {
     );
   }
 
-  /** Nobody is known to lead and a quorum is connected: an election need not wait much longer. */
+  /** Fast-forwards the election timer if no leader is known and a quorum is connected. */
   #advanceElection(nowMs: number, untilMs: number): void {
     const { links, loop, node, settings } = this.#options;
     if (loop.leaderId !== 0n || nowMs > untilMs) {

@@ -1,18 +1,24 @@
 /**
- * Raft's clock: one tick every heartbeat interval. A late timer makes up for what it missed, but
- * never in a burst of more than two ticks.
+ * Raft's clock: one tick per heartbeat interval. A late timer catches up on missed ticks, but never
+ * in a burst of more than two.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 
-/** Ticks late, from which on this member may have been paused and another may lead. */
+/**
+ * If no tick occurs for more intervals than this, the process may have been paused and lost
+ * leadership.
+ */
 const MAX_LATE_TICKS = 3;
 
 export interface TickerOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly intervalMs: number;
-  /** @param times - now, and since when the tick before it is over; monotonic milliseconds. */
+  /**
+   * @param times - the current time and the time since the previous tick, in monotonic
+   *   milliseconds.
+   */
   readonly ticked: (times: { readonly nowMs: number; readonly sinceMs: number }) => void;
 }
 
@@ -26,7 +32,7 @@ export class Ticker {
     this.#options = options;
   }
 
-  /** The last tick is not long ago: the process was not paused. */
+  /** Whether the last tick was recent, meaning that the process was not paused. */
   get isOnTime(): boolean {
     const { clock, intervalMs } = this.#options;
     return clock.monotonicMs() - this.#tickedMs <= MAX_LATE_TICKS * intervalMs;

@@ -1,7 +1,7 @@
 /**
- * Whether a Go member belongs to the cluster. Each other member is asked, and believed for a while.
- * One that cannot be reached counts as it did before, or as one of ours: when it comes back it is
- * asked again.
+ * Detects whether the cluster has a Go etcd member. Each peer is queried and the result is cached.
+ * An unreachable peer keeps its previous result, or is assumed to be Kvorum, and is queried again
+ * later.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -9,7 +9,7 @@ import { PeerRequestError, type PeerRequests } from "@kvorum/peer";
 import type { Members } from "@kvorum/store";
 
 const ASK_TIMEOUT_MS = 500;
-/** Another program may run there after this time. */
+/** How long to cache whether a peer is Go etcd; it may restart with a different binary. */
 const BELIEVED_MS = 5000;
 
 export interface GoMembersOptions {
@@ -33,14 +33,16 @@ export class GoMembers {
     this.#options = options;
   }
 
-  /** Null: they are being asked, and a later call knows. */
+  /**
+   * Whether any peer is Go etcd. Null while peers are being queried; a later call has the result.
+   */
   get areThere(): boolean | null {
     if (this.#unknown.length === 0) return this.#hasGo;
     void this.#ask();
     return null;
   }
 
-  /** The same once they have answered. */
+  /** Like `areThere`, but waits for the queries. */
   async find(): Promise<boolean> {
     if (this.#unknown.length > 0) await this.#ask();
     return this.#hasGo;

@@ -1,6 +1,6 @@
 /**
- * While this member leads: lets the log expire nodes of the v2 keyspace, by entries with the times
- * up to which they go. Members never expire anything by their own clocks.
+ * Expires v2 store nodes while this member is the leader, by proposing entries that carry a cutoff
+ * time. Members never expire nodes by their local clocks.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -9,7 +9,7 @@ import type { Proposer } from "../log/proposer.ts";
 import { requestIdOf } from "../log/request-ids.ts";
 
 const INTERVAL_MS = 500;
-/** While more has ended than was proposed. */
+/** Polling interval while there is a backlog of expired nodes. */
 const BUSY_INTERVAL_MS = 5;
 
 export interface KeyspaceExpiryOptions {
@@ -20,10 +20,10 @@ export interface KeyspaceExpiryOptions {
   readonly guarded: (action: () => void) => void;
 }
 
-/** The last entries, which leave ended nodes behind. */
+/** The latest proposal, if it covered only some of the expired nodes. */
 interface Proposed {
   readonly until: bigint;
-  /** Monotonic. Entries that are not applied by then were lost. */
+  /** Monotonic deadline. Entries not applied by then are considered lost. */
   readonly limitMs: number;
 }
 
@@ -56,7 +56,10 @@ export class KeyspaceExpiry {
     });
   }
 
-  /** The nodes that the last entries expire are still there, and may yet go. */
+  /**
+   * Whether the latest proposal is still in flight: its nodes still exist and its deadline has not
+   * passed.
+   */
   #isOnItsWay(): boolean {
     const { keyspace, clock } = this.#options;
     const { nextExpiration } = keyspace;

@@ -1,10 +1,10 @@
 /**
- * Has the log remember what remains of leases, so that they go on where they stood when another
- * member leads. docs/spec/api.md 5.
+ * Checkpoints the remaining TTLs of leases in the log, so that they are preserved across leader
+ * changes. docs/spec/api.md 5.
  *
- * Not beside Go members: with etcd's default flags they take a checkpoint over when they lead, but
- * never take it back when the lease is renewed, so the lease would end under a client that renews it
- * in time. Checkpoints from before such a member came are taken back.
+ * Disabled if the cluster has Go members. With etcd's default flags, a Go leader uses a checkpoint
+ * but never clears it on renewal, so a lease could expire although its client renews it in time.
+ * Checkpoints written before such a member joined are cleared.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -29,7 +29,10 @@ export class LeaseCheckpoints {
     this.#options = options;
   }
 
-  /** Writes what is due; nobody waits for it, and no other leader writes it. */
+  /**
+   * Proposes the checkpoints that are due, without waiting and without forwarding to another
+   * leader.
+   */
   writeDue(): void {
     const { store, proposer, goMembers, clock } = this.#options;
     const { lessor } = store;
@@ -46,14 +49,14 @@ export class LeaseCheckpoints {
   }
 
   /**
-   * Has the log forget what remained of a lease at its last checkpoint. Resolves once it has: before
-   * that, a renewal could be lost with this leader. Rejects with a RequestError.
+   * Clears a lease's checkpoint through the log. Resolves once that is applied; until then a
+   * renewal could be lost in a leader change. Rejects with a RequestError.
    */
   forget(id: bigint): Promise<void> {
     return this.#write([{ ID: id, remainingTTL: 0 }]);
   }
 
-  /** Writes down what remains of the leases: this member is about to give the leadership away. */
+  /** Checkpoints the leases before this member transfers leadership. */
   async writeLast(): Promise<void> {
     const { store, leadership, goMembers, clock } = this.#options;
     if (!leadership.isLeader || (await goMembers.find()) || !leadership.isLeader) return;
@@ -62,7 +65,7 @@ export class LeaseCheckpoints {
     for (let start = 0; start < last.length; start += CHECKPOINTS_PER_ENTRY) {
       entries.push(this.#write(last.slice(start, start + CHECKPOINTS_PER_ENTRY)));
     }
-    // A checkpoint that is lost lets its lease live longer, no more.
+    // A lost checkpoint only extends its lease's lifetime.
     await Promise.allSettled(entries);
   }
 

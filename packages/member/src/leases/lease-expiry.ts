@@ -1,12 +1,13 @@
 /**
- * While this member leads: looks for expired leases every half second and has the log revoke
- * them, and write down what remains of those that get no renewals. docs/spec/api.md 5. The lessor
- * bounds how many it hands out at once, and hands a lease out again if its revocation does not come
- * through.
+ * While this member is the leader, checks for expired leases every half second and proposes their
+ * revocation. Also checkpoints leases that are not being renewed. docs/spec/api.md 5. The lessor
+ * limits how many leases it returns per call, and returns a lease again if its revocation is not
+ * applied.
  *
- * A leader that was paused wakes up in an old belief: another one may lead by now and have renewed
- * what looks expired here. So a majority is asked first, as etcd does. Meanwhile a client may have
- * revoked the lease and granted its id anew, so only what is still expired is revoked then.
+ * A leader that was paused may be stale: a new leader may have renewed leases that look expired
+ * here. Leadership is therefore confirmed with a quorum first, as in etcd. During that check a
+ * client may revoke a lease and grant its ID again, so only leases that are still expired are
+ * revoked.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -23,7 +24,7 @@ export interface LeaseExpiryOptions {
   readonly reads: Pick<LinearizableReads, "whileLeading">;
   readonly proposer: Pick<Proposer, "proposeAllAsLeader">;
   readonly checkpoints: Pick<LeaseCheckpoints, "writeDue">;
-  /** Leases end though other requests are refused for overload. */
+  /** Whether leases are revoked even while overload rejects other requests. */
   readonly isUrgent: boolean;
   readonly clock: Clock;
   readonly timers: Timers;
@@ -60,13 +61,16 @@ export class LeaseExpiry {
     reads.whileLeading(() => this.#revoke(expired));
   }
 
-  /** Never through another leader, which has its own view of what is expired. One sync for all. */
+  /**
+   * Proposes revocations with one sync. Never forwards them: another leader has its own view of
+   * expiry.
+   */
   #revoke(expired: readonly bigint[]): void {
     const { store, proposer, clock, isUrgent } = this.#options;
     const nowMs = clock.monotonicMs();
     const ended = expired.filter((id) => store.lessor.isExpired(id, nowMs));
     if (ended.length === 0) return;
-    // Nobody may stand in the way of a lease's end, so it is root's doing.
+    // Revoke as root, so that permissions cannot prevent expiry.
     const { rootCaller } = store.auth;
     const revocations = ended.map((ID): EntryEncoder => {
       const request = etcdserverpb.encodeLeaseRevokeRequest({ ID });

@@ -1,15 +1,15 @@
 /**
- * Keep-alives and time-to-live of leases between members: only the leader knows when a lease
- * ends, so any other member asks it over HTTP. docs/spec/api.md 5; docs/spec/peer-protocol.md 8.6.
+ * Forwards lease keep-alive and time-to-live requests. Only the leader knows when a lease expires,
+ * so other members query it over HTTP. docs/spec/api.md 5; docs/spec/peer-protocol.md 8.6.
  *
- * The asking side tries until the request timeout, with a short pause between two tries: an
- * election may be on. That a lease is unknown is final once the leader has said it. The answering
- * side first catches up with what it knows to be committed: a lease may have been granted there.
+ * The sender retries with a short delay until the request timeout, because an election may be in
+ * progress. LeaseNotFound from the leader is final. The receiver first applies all entries it knows
+ * to be committed, since one of them may grant the lease.
  *
- * That a lease is gone is only said by a leader whom a quorum has confirmed: one who was removed,
- * or cut off, goes on for a while, and others grant leases meanwhile.
+ * A leader reports a lease as not found only after a quorum confirms its leadership. A removed or
+ * partitioned leader keeps running for a while, during which a new leader may grant leases.
  *
- * The leader's own clients need none of this but `renewHere` for a lease that is unknown so far.
+ * The leader's local clients need only `renewHere`, for a lease that is not known yet.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -25,7 +25,7 @@ import {
 
 export interface LeaseForwardingPorts extends LeaderForwardingPorts {
   readonly requests: Pick<PeerRequests, "renewLease" | "timeToLive">;
-  /** The store's of the moment. */
+  /** Returns the store's current lessor. */
   readonly lessor: () => Pick<
     Lessor,
     | "isPrimary"
@@ -36,16 +36,19 @@ export interface LeaseForwardingPorts extends LeaderForwardingPorts {
     | "hasCheckpoint"
     | "whenSettled"
   >;
-  /** In slices; rejects with Stopped also before a snapshot of the leader replaces the store. */
+  /**
+   * Runs a time-sliced job. Rejects with Stopped on shutdown and before a snapshot replaces the
+   * store.
+   */
   readonly runSliced: <Result>(job: Generator<void, Result>) => Promise<Result>;
-  /** Keys of a lease that one step of such a job looks at. */
+  /** Number of a lease's keys processed per step of a sliced job. */
   readonly stepKeys: number;
   /**
-   * Resolves with whether a quorum still follows this member, and all that was committed is
+   * Resolves with whether a quorum still follows this member, once all committed entries are
    * applied.
    */
   readonly confirmLeading: () => Promise<boolean>;
-  /** Has the log forget what remained of a lease at its last checkpoint. */
+  /** Clears a lease's checkpoint through the log. */
   readonly forgetCheckpoint: (leaseId: bigint) => Promise<void>;
   /** Feature gate FastLeaseKeepAlive: a lease that is known is renewed without catching up. */
   readonly isFast: boolean;
@@ -53,7 +56,7 @@ export interface LeaseForwardingPorts extends LeaderForwardingPorts {
 
 export interface LeaseQuestion {
   readonly id: bigint;
-  /** The attached keys are wanted too. */
+  /** Whether to include the attached keys. */
   readonly keys: boolean;
 }
 
@@ -67,9 +70,10 @@ export class LeaseForwarding implements Leases {
   }
 
   /**
-   * Renews for a client of this member, whoever leads; resolves with the granted TTL in seconds.
-   * Rejects with RequestError: LeaseNotFound, Timeout, NoLeader (both after the whole request
-   * timeout), TimeoutWaitAppliedIndex, Canceled where the client has gone, Stopped.
+   * Renews a lease for a local client, forwarding to the leader if necessary. Resolves with the
+   * granted TTL in seconds. Rejects with RequestError: LeaseNotFound, Timeout, NoLeader (the last
+   * two after the full request timeout), TimeoutWaitAppliedIndex, Canceled if the client has
+   * disconnected, or Stopped.
    */
   renew(id: bigint, isWanted: () => boolean): Promise<number> {
     return this.#way.ask({
@@ -79,7 +83,10 @@ export class LeaseForwarding implements Leases {
     });
   }
 
-  /** Like renew(); on a leader that is demoted meanwhile also LeaderChanged. */
+  /**
+   * Looks up a lease. Rejects like renew(), and with LeaderChanged if this leader is demoted during
+   * the call.
+   */
   timeToLive(question: LeaseQuestion, isWanted: () => boolean): Promise<PeerLease> {
     return this.#way.ask({
       isWanted,
@@ -87,7 +94,7 @@ export class LeaseForwarding implements Leases {
         try {
           return await this.timeToLiveHere(question, isWanted);
         } catch (error) {
-          // A new leader with many leases takes a moment to start them; then another try succeeds.
+          // A new leader with many leases needs a moment to promote them; a retry will succeed.
           if (!isCode(error, "NotPrimaryLessor") || this.#isBecomingPrimary) throw error;
           throw new RequestError("LeaderChanged");
         }
@@ -100,7 +107,7 @@ export class LeaseForwarding implements Leases {
     });
   }
 
-  /** Of another member's answer; where they are none, another try may bring better ones. */
+  /** Validates the packed keys in a peer's response. Malformed keys cause a retryable error. */
   async #checkKeys({ packedKeys }: PeerLease): Promise<void> {
     const { runSliced, stepKeys } = this.#ports;
     try {
@@ -112,8 +119,8 @@ export class LeaseForwarding implements Leases {
   }
 
   /**
-   * Renews as the leader: what a PeerServices answers. Waits for the revoke of a lease that has
-   * ended. Rejects with LeaseNotFound, NotPrimaryLessor, TimeoutWaitAppliedIndex, Stopped.
+   * Renews a lease as the leader; also serves PeerServices. If the lease has expired, waits for its
+   * revocation. Rejects with LeaseNotFound, NotPrimaryLessor, TimeoutWaitAppliedIndex or Stopped.
    */
   async renewHere(id: bigint): Promise<number> {
     const { lessor, clock, isLeader, forgetCheckpoint, isFast } = this.#ports;
@@ -125,7 +132,7 @@ export class LeaseForwarding implements Leases {
       const hasCheckpoint = leases.hasCheckpoint(id);
       const outcome = leases.renew(id, clock.monotonicMs());
       if (typeof outcome === "number") {
-        // The log remembers a shorter time; the next leader must not start from it.
+        // The checkpoint holds a shorter TTL, which the next leader must not use.
         if (hasCheckpoint) await forgetCheckpoint(id);
         return outcome;
       }
@@ -155,7 +162,7 @@ export class LeaseForwarding implements Leases {
       if (lease === null) throw new RequestError("LeaseNotFound");
       if (!keys) return lease;
       const withKeys = await this.#withKeys(id, isWanted);
-      // It may have gone before its keys were looked at.
+      // The lease may have been revoked before its keys were read.
       if (withKeys !== null) return withKeys;
     }
   }
@@ -178,7 +185,7 @@ export class LeaseForwarding implements Leases {
       return await this.#ports.runSliced(this.#listKeys(id, isWanted));
     } catch (error) {
       if (!isCode(error, "Stopped") || this.#way.isStopped) throw error;
-      // Who gets a snapshot leads no more.
+      // A member that receives a snapshot is no longer the leader.
       throw new RequestError("NotPrimaryLessor");
     }
   }
@@ -203,12 +210,12 @@ export class LeaseForwarding implements Leases {
     if (!(await this.#ports.confirmLeading())) throw new RequestError("NotPrimaryLessor");
   }
 
-  /** Whoever waits for the last leader's answer gets the next one's. */
+  /** Retries in-flight requests on the new leader. */
   leaderChanged(): void {
     this.#way.leaderChanged();
   }
 
-  /** Whoever waits is told that the member stops. */
+  /** Fails waiting callers with Stopped. */
   stop(): void {
     this.#way.stop();
   }

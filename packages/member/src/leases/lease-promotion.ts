@@ -1,6 +1,6 @@
 /**
- * Starts the leases of a member that begins to lead: at once where there are few, else in slices.
- * The demotion ends it; docs/spec/api.md 5.
+ * Promotes the lessor when this member becomes leader: synchronously if there are few leases,
+ * otherwise incrementally. Demotion cancels the promotion. docs/spec/api.md 5.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -13,7 +13,7 @@ export interface LeasePromotionPorts {
   readonly jobs: Pick<SlicedJobs, "run">;
   readonly clock: Clock;
   readonly electionTimeoutMs: number;
-  /** Something was thrown that is no end of all jobs. */
+  /** Called with any error other than the cancellation of all jobs. */
   readonly failed: (error: unknown) => void;
 }
 
@@ -21,13 +21,13 @@ export function promoteLessor(ports: LeasePromotionPorts): void {
   const { lessor, jobs, clock, electionTimeoutMs, failed } = ports;
   const nowMs = clock.monotonicMs();
   const steps = lessor.promoteInSteps({ nowMs, extendMs: electionTimeoutMs });
-  // Few leases do not wait for other jobs.
+  // Run the first step now, so that a small promotion does not queue behind other jobs.
   if (steps.next().done === true) return;
   jobs.run(
     steps,
     () => {},
     (error) => {
-      // All jobs end when the member stops, and when a snapshot of another leader comes.
+      // All jobs are canceled on shutdown and when a snapshot arrives from another leader.
       if (!(error instanceof RequestError)) failed(error);
     },
   );

@@ -17,7 +17,10 @@ import type { PendingRequests } from "./pending-requests.ts";
 export interface ApplyEvents {
   /** After each applied entry, before its waiter is settled. */
   applied(outcome: ApplyOutcome, entry: raftpb.Entry): void;
-  /** After entries were applied, for so long, and their waiters settled; more may be left. */
+  /**
+   * Called after each apply slice with its duration, once waiters are settled. More entries may
+   * remain.
+   */
   batchApplied(durationMs: number): void;
 }
 
@@ -27,11 +30,11 @@ export interface ApplyQueueOptions {
   readonly proposals: Pick<PendingRequests, "take">;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
-  /** Where requests are traced. */
+  /** Set if requests are traced. */
   readonly entryTimes?: EntryTimes | undefined;
-  /** The store holds the effects of all entries up to here. */
+  /** The store reflects all entries up to this index. */
   readonly appliedIndex: number;
-  /** Runs a later turn, and what raft makes of it. */
+  /** Runs a later slice and processes the resulting raft effects. */
   readonly run: (turn: () => void) => void;
 }
 
@@ -40,10 +43,10 @@ export class ApplyQueue {
   readonly #slice: ApplySlice;
   /** Set by `attach`, before the first entry. */
   #events!: ApplyEvents;
-  /** What raft wants applied, the first of it from `#position` on. */
+  /** Pending apply messages from raft. The first one resumes at entry `#position`. */
   #waiting: raftpb.Message[] = [];
   #position = 0;
-  /** The entry there is half applied. */
+  /** Whether the entry at `#position` is partially applied. */
   #isEntryBegun = false;
   #appliedIndex: number;
   #settledIndex: number;
@@ -67,18 +70,18 @@ export class ApplyQueue {
   get appliedIndex(): number {
     return this.#appliedIndex;
   }
-  /** The last index of which raft knows that it is applied. */
+  /** The last index that was reported to raft as applied. */
   get settledIndex(): number {
     return this.#settledIndex;
   }
-  /** Changes of the configuration that were applied since the start. */
+  /** Number of configuration changes applied since startup. */
   get changesCount(): number {
     return this.#changesCount;
   }
   get isEmpty(): boolean {
     return this.#waiting.length === 0;
   }
-  /** An entry takes several turns to apply. */
+  /** Whether an entry is partially applied and continues in a later event-loop iteration. */
   get isInLongEntry(): boolean {
     return this.#isEntryBegun;
   }
@@ -99,18 +102,18 @@ export class ApplyQueue {
     }
   }
 
-  /** From now on clients are served, and applying has to leave them time. */
+  /** Enables time slicing, because clients are served from now on. */
   endFirstRun(): void {
     this.#isFirstRun = false;
   }
 
-  /** Calls back when nothing is left to apply: at once where that is so. */
+  /** Calls `action` when nothing is left to apply; synchronously if the queue is already empty. */
   whenEmpty(action: () => void): void {
     if (this.isEmpty) action();
     else this.#whenEmpty.push(action);
   }
 
-  /** A snapshot took the place of the store, which is at this index now. */
+  /** Resumes at `index` after a snapshot has replaced the store. */
   continueFrom(index: number): void {
     assert(this.isEmpty, "the store was replaced while entries were waiting to be applied");
     assert(index > this.#appliedIndex, "a snapshot is not newer than the applied index");
@@ -149,7 +152,7 @@ export class ApplyQueue {
     return false;
   }
 
-  /** False where some of the entry is left. */
+  /** Applies an entry. Returns false if it is only partially applied. */
   #applyEntry(entry: raftpb.Entry, nowMs: number): boolean {
     const { clock, entryTimes, node, proposals, store } = this.#options;
     assert(entry.Index === this.#appliedIndex + 1, "committed entries are not consecutive");

@@ -5,7 +5,7 @@
 
 import type { Clock } from "@kvorum/base";
 
-/** Between two clock reads: eight empty entries, or fewer if they have content. */
+/** Weighted bytes between clock reads: eight empty entries, or fewer non-empty ones. */
 const BYTES_PER_CLOCK_READ = 8192;
 const ENTRY_BYTES = 1024;
 

@@ -1,6 +1,6 @@
 /**
- * How long entries take to apply, for etcd's histogram by operation. The clock is read twice for
- * a batch, not twice for an entry: every entry of a batch counts with the batch's mean.
+ * Measures apply latency for etcd's per-operation histogram. The clock is read twice per batch
+ * rather than per entry, and each entry is recorded with the batch's mean.
  */
 
 import { formatDuration } from "@kvorum/base";
@@ -18,10 +18,10 @@ export class ApplyTiming {
   readonly #slowMs: number;
   readonly #logger: Logger;
   #lastField = 0;
-  /** By operation and success; few, and made at first use. */
+  /** Keyed by operation and success; created lazily. */
   readonly #tallies = new Map<number, Tally>();
   #entriesCount = 0;
-  /** Of slices in which no entry was finished. */
+  /** Time spent in slices that did not finish an entry. */
   #unfinishedMs = 0;
 
   constructor(metrics: MemberMetrics, options: { slowMs: number; logger: Logger }) {
@@ -30,7 +30,7 @@ export class ApplyTiming {
     this.#logger = options.logger;
   }
 
-  /** @param field - which request the entry carried. */
+  /** @param field - the request type that the entry carried. */
   count(field: number, isSuccess: boolean): void {
     const key = field * 2 + (isSuccess ? 1 : 0);
     let tally = this.#tallies.get(key);
@@ -45,7 +45,10 @@ export class ApplyTiming {
     this.#entriesCount++;
   }
 
-  /** The batch with the entries counted since the last call took this long; with none, it goes on. */
+  /**
+   * Records the duration for the entries counted since the last call. If there are none, it carries
+   * over.
+   */
   finish(durationMs: number): void {
     this.#unfinishedMs += durationMs;
     if (this.#entriesCount === 0) return;

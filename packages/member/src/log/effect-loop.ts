@@ -1,22 +1,23 @@
 /**
- * The loop between Raft, the log on disk and the store: it carries out Raft's effects in the order
- * that Raft requires. docs/spec/raft.md 15.6 and 16.
+ * Connects Raft, the WAL and the store, executing Raft's effects in the order that Raft requires.
+ * docs/spec/raft.md 15.6 and 16.
  *
- * One turn: everything proposed since the last turn goes into raft as one message; raft's effects
- * are carried out until there are none left. Entries are encoded into the WAL's buffer at once and
- * wait there for one fsync, which takes all that waits; the responses that rest on it are stepped
- * after it. Committed entries go to the store through apply-queue.ts.
+ * Each iteration passes all new proposals to raft as one message, then executes raft's effects
+ * until none remain. Entries are encoded into the WAL's buffer immediately and share one fsync
+ * (group commit). Responses that depend on the fsync are stepped after it. Committed entries reach
+ * the store through apply-queue.ts.
  *
- * The fsync runs on this thread while the disk is fast, because the trip through the thread pool
- * costs more than the wait; on a slow disk it runs in the pool, so that ticks and clients are
- * served meanwhile (sync-place.ts).
+ * While the disk is fast, the fsync runs on this thread, because a thread pool round trip costs
+ * more than blocking. On a slow disk it runs in the pool, so that ticks and clients are still
+ * served (sync-place.ts).
  *
- * A snapshot of the leader comes with its store ready (`takeSnapshot`) and takes three steps: its
- * record goes into the log, the log is synced, and only then, when nothing is left to apply, the store
- * is replaced, which takes its time. What raft wants appended meanwhile waits in order.
+ * A snapshot from the leader arrives with its store already built (`takeSnapshot`) and is installed
+ * in three steps: its record is appended to the log, the log is synced, and, once nothing is left
+ * to apply, the store is replaced asynchronously. Appends that raft requests during this time are
+ * queued in order.
  *
- * A storage error, a broken invariant or damage found anywhere here ends the member: `fail` is
- * called once and nothing is done or acknowledged afterwards.
+ * Any storage error, violated invariant or corruption found here is fatal: `fail` is called once,
+ * and nothing is executed or acknowledged afterwards.
  */
 
 import { assert, type Clock, type TimerHandle, type Timers } from "@kvorum/base";
@@ -45,19 +46,19 @@ export interface EffectLoopEvents extends ApplyEvents {
   leaderChanged(leaderId: bigint): void;
   /** Messages for other members, in order. */
   send(messages: readonly raftpb.Message[]): void;
-  /** The leader had no room for these requests of this member: they did not happen. */
+  /** The leader rejected these forwarded requests because of overload. They had no effect. */
   refused(requestIds: readonly bigint[]): void;
-  /** Whether a follower's change of the membership may still be made after those before it. */
+  /** Whether a membership change from a follower is still valid after the changes before it. */
   mayChange(change: raftpb.ConfChange): boolean;
   /** The record of a leader's snapshot is about to go into the log. */
   snapshotTaken(index: number): void;
-  /** Before the store is replaced: whoever reads it in slices must end. */
+  /** Called before the store is replaced. Incremental readers of the store must stop. */
   replacingStore(): void;
-  /** The leader's snapshot took the place of everything that was known. */
+  /** Called after the leader's snapshot has replaced all local state. */
   storeReplaced(snapshot: { readonly index: number; readonly term: number }): void;
-  /** @param isInline - the loop waited for it. */
+  /** @param isInline - whether the sync blocked the event loop. */
   walSynced(durationMs: number, isInline: boolean): void;
-  /** The member cannot go on. */
+  /** Reports a fatal error. */
   failed(error: unknown): void;
 }
 
@@ -73,7 +74,7 @@ export interface EffectLoopOptions extends Omit<ApplyQueueOptions, "run"> {
   readonly hardState: raftpb.HardState;
 }
 
-/** What rests on one sync. */
+/** The responses and actions that depend on one sync. */
 interface Awaiting {
   readonly responses: readonly raftpb.Message[];
   readonly actions: readonly (() => void)[];
@@ -88,7 +89,7 @@ export class EffectLoop {
   readonly #timers: Timers;
   readonly #replacement: Pick<StoreReplacement, "save" | "install">;
   readonly #entryTimes: EntryTimes | null;
-  /** Set by `attach`, before the first turn. */
+  /** Set by `attach`, before the first iteration. */
   #events!: EffectLoopEvents;
 
   readonly #queue: RaftInbox;
@@ -96,15 +97,15 @@ export class EffectLoop {
   readonly #storageReports = new StorageReports();
   readonly #syncPlace: SyncPlace;
   #turn: TimerHandle | null = null;
-  /** Responses that rest on entries which are in the WAL's buffer but not yet on disk. */
+  /** Responses that depend on entries that are in the WAL's buffer but not yet on disk. */
   #awaitingSync: raftpb.Message[] = [];
-  /** Those that rest on the sync that is under way. */
+  /** Responses that depend on the sync in progress. */
   #syncing: readonly raftpb.Message[] = [];
-  /** What to do after the next sync has settled. */
+  /** Actions to run after the next sync completes. */
   #afterSync: (() => void)[] = [];
-  /** What raft is asked to take right now. */
+  /** The store of the snapshot currently being offered to raft. */
   #arrived: ArrivedStore | null = null;
-  /** While a snapshot replaces the store: what raft wants appended after it. */
+  /** Appends queued while a snapshot replaces the store; null otherwise. */
   #heldAppends: raftpb.Message[] | null = null;
   #isSyncing = false;
   #isRunning = false;
@@ -133,7 +134,10 @@ export class EffectLoop {
     this.#committedIndex = options.hardState.commit;
   }
 
-  /** To be called once, before anything runs: those who hear of the effects are built on the loop. */
+  /**
+   * Sets the event handlers. Call once, before anything runs. Separate from the constructor because
+   * the handlers depend on the loop.
+   */
   attach(events: EffectLoopEvents): void {
     this.#events = events;
     this.#applying.attach(events);
@@ -145,11 +149,11 @@ export class EffectLoop {
   get appliedIndex(): number {
     return this.#applying.appliedIndex;
   }
-  /** Up to here raft needs nothing of the log for applying. */
+  /** Raft no longer needs log entries up to this index for applying. */
   get settledIndex(): number {
     return this.#applying.settledIndex;
   }
-  /** Changes of the configuration that were applied since the start. */
+  /** Number of configuration changes applied since startup. */
   get changesCount(): number {
     return this.#applying.changesCount;
   }
@@ -159,7 +163,10 @@ export class EffectLoop {
   get term(): number {
     return this.#lastHardState.term;
   }
-  /** Before an entry of the own term is committed, others may know of more than `committedIndex`. */
+  /**
+   * Whether an entry of the current term is committed. Until then, `committedIndex` may lag other
+   * members.
+   */
   get hasCommittedInTerm(): boolean {
     return this.#log.term(this.#committedIndex) === this.term;
   }
@@ -169,22 +176,22 @@ export class EffectLoop {
   get hasStopped(): boolean {
     return this.#hasStopped;
   }
-  /** Entries written to the WAL's buffer, or being synced, that are not yet durable. */
+  /** Whether any work is still waiting to be proposed, synced or applied. */
   get isBusy(): boolean {
     return (
       this.#isSyncing ||
       this.#heldAppends !== null ||
       !this.#applying.isEmpty ||
       this.#awaitingSync.length > 0 ||
-      // Without a leader proposals wait for one, which may never come.
+      // Ignore proposals that are waiting for a leader, since one may never be elected.
       this.#queue.isReady
     );
   }
-  /** An entry takes several turns to apply; what it comes to is only a matter of time. */
+  /** Whether an entry is partially applied. It will finish in a later event-loop iteration. */
   get isInLongEntry(): boolean {
     return this.#applying.isInLongEntry;
   }
-  /** A vote of this member, or its request for those of others, waits for the disk. */
+  /** Whether this member's vote or vote request is waiting for a sync. */
   get isVoting(): boolean {
     return this.#awaitingSync.some(isVote) || this.#syncing.some(isVote);
   }
@@ -193,15 +200,15 @@ export class EffectLoop {
     return this.#heldAppends !== null;
   }
 
-  /** Queues entry data; it goes into raft with the rest of this turn. */
+  /** Queues entry data. It is passed to raft with the other proposals of this iteration. */
   propose(idLow: number, data: Uint8Array): void {
     this.#queue.add(idLow, data);
     this.schedule();
   }
 
   /**
-   * Proposes at once if this member leads; it is never forwarded to another leader. True if the
-   * entry is in the own log now.
+   * Proposes immediately if this member is the leader, and never forwards. Returns true if the
+   * entries are now in the local log.
    */
   proposeAsLeader(datas: readonly Uint8Array[]): boolean {
     let isWritten = false;
@@ -211,13 +218,16 @@ export class EffectLoop {
     return isWritten;
   }
 
-  /** Queues a conf change; it goes into raft when a leader is known, if it is wanted then. */
+  /**
+   * Queues a conf change. It is passed to raft once a leader is known, if `isWanted` still returns
+   * true.
+   */
   proposeConfChange(change: raftpb.ConfChange, isWanted: () => boolean): void {
     this.#queue.addChange(change, isWanted);
     this.schedule();
   }
 
-  /** Takes messages of other members. */
+  /** Processes messages from other members. */
   receive(messages: readonly raftpb.Message[]): void {
     this.run(() => {
       for (const message of messages) {
@@ -231,22 +241,23 @@ export class EffectLoop {
     if (this.#queue.isReady) this.schedule();
   }
 
-  /** Tells a follower that this leader has no room for what it forwarded, which is not in the log. */
+  /** Notifies a follower that this leader dropped its forwarded proposal because of overload. */
   refuse(proposal: raftpb.Message): void {
     if (this.#hasStopped || this.#node.role !== "leader" || this.#node.isRemovedLeader) return;
     const refusal = refusalOf(proposal, this.#node);
     if (refusal !== null) this.#events.send([refusal]);
   }
 
-  /** Something could not be delivered to another member. */
+  /** Reports that a message could not be delivered to member `id`. */
   reportUnreachable(id: bigint): void {
     this.#queue.contact.lost(id);
     this.run(() => this.#node.reportUnreachable(id));
   }
 
   /**
-   * Offers raft a snapshot whose store is ready. True if raft takes it: the store then becomes the
-   * member's. Otherwise nothing has changed, and the store is still the caller's.
+   * Offers raft a snapshot whose store is already built. Returns true if raft accepts it, in which
+   * case the member takes ownership of the store. Otherwise nothing changes and the caller still
+   * owns it.
    */
   takeSnapshot(message: raftpb.Message, arrived: ArrivedStore): boolean {
     assert(!this.isReplacingStore, "a second snapshot while the store is being replaced");
@@ -257,17 +268,19 @@ export class EffectLoop {
     return isTaken;
   }
 
-  /** Looks whether raft takes what it did not take before: a handover may have been given up. */
+  /** Retries queued proposals, for example because a leadership transfer may have been aborted. */
   retryProposals(): void {
     if (!this.#queue.isEmpty) this.schedule();
   }
 
-  /** Makes sure a turn comes. */
+  /** Schedules an iteration unless one is already scheduled. */
   schedule(): void {
     if (this.#turn === null && !this.#hasStopped) this.#turn = this.#timers.soon(this.#onTurn);
   }
 
-  /** Runs a change of raft's state (a tick, a message, a conf change) and its effects at once. */
+  /**
+   * Runs a change to raft's state (a tick, message or conf change) and its effects synchronously.
+   */
   run(change: () => void): void {
     if (this.#hasStopped) return;
     try {
@@ -279,7 +292,7 @@ export class EffectLoop {
     }
   }
 
-  /** Resolves when nothing proposed so far is on its way to the disk any more. */
+  /** Resolves when no proposal is still in flight to the disk. */
   settle(): Promise<void> {
     return new Promise((resolve) => {
       const look = (): void => {
@@ -290,7 +303,7 @@ export class EffectLoop {
     });
   }
 
-  /** No effect is carried out after this; what waits is failed by its owner. */
+  /** Stops executing effects. Pending requests are failed by their owners. */
   stop(): void {
     this.#hasStopped = true;
     this.#turn?.cancel();
@@ -331,11 +344,12 @@ export class EffectLoop {
     }
     for (const state of ready.readStates) this.#readIndexes.confirmed(state);
     const { messages, storageAppend } = holdVoteRequests(ready);
-    // Peers get their entries before the local disk does: the two writes overlap.
+    // Send entries to peers before writing them locally, so that the writes overlap.
     if (messages.length > 0) this.#events.send(messages);
     if (storageAppend !== null) this.#append(storageAppend);
     if (ready.storageApply === null) return;
-    // Others wait for the new entries to be durable; no answer to the older ones leaves before that.
+    // Sync first: peers are waiting for the new entries, and no response to older ones is sent
+    // before that.
     if (ready.entries.length > 0 && this.#heldAppends === null) this.#syncWaiting();
     this.#applying.add(ready.storageApply);
   }
@@ -346,7 +360,10 @@ export class EffectLoop {
     else this.#takeSnapshot(message, message.snapshot!);
   }
 
-  /** Its entries and responses come after the store has been replaced. */
+  /**
+   * Installs a snapshot. The message's entries and responses are handled after the store is
+   * replaced.
+   */
   #takeSnapshot(message: raftpb.Message, snapshot: raftpb.Snapshot): void {
     const { metadata } = snapshot;
     assert(metadata?.confState != null, "a snapshot without its metadata reached the log");
@@ -379,7 +396,7 @@ export class EffectLoop {
     });
   }
 
-  /** Takes entries and hard state into the WAL's buffer; the responses wait for the disk. */
+  /** Appends entries and hard state to the WAL's buffer. The responses wait for the next sync. */
   #appendToLog(message: raftpb.Message): void {
     let hardState: raftpb.HardState | null = null;
     if (message.term !== 0 || message.vote !== 0n || message.commit !== 0) {
@@ -399,7 +416,9 @@ export class EffectLoop {
     for (const response of message.responses) this.#awaitingSync.push(response);
   }
 
-  /** Makes what waits durable, or starts to. True if responses were stepped meanwhile. */
+  /**
+   * Syncs pending writes, or starts an asynchronous sync. Returns true if responses were stepped.
+   */
   #syncWaiting(): boolean {
     if (this.#isSyncing) return false;
     if (!this.#wal.needsSync) {

@@ -1,11 +1,11 @@
 /**
- * When a linearizable read may be answered: at once by the sole voter once it has applied every
- * committed entry, otherwise after a read index. docs/spec/apply.md 10.
+ * Decides when a linearizable read may be served: immediately on a sole voter that has applied
+ * every committed entry, otherwise after a read index. docs/spec/apply.md 10.
  *
- * Entries that the sole voter commits later need not be applied first: no client has seen their
- * results yet. That holds only if it had applied everything once in this term and configuration, an
- * entry of the term among it; before that, another member may have answered clients from entries that
- * this one has yet to commit or apply.
+ * Entries that the sole voter commits later need not be applied first, because no client has seen
+ * their results. This holds only after it has been fully caught up once in the current term and
+ * configuration, including an entry of that term. Before then, another member may have served
+ * clients from entries that this member has yet to commit or apply.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -32,7 +32,7 @@ export interface LinearizableReadsOptions {
 
 export class LinearizableReads implements Reading {
   readonly #options: LinearizableReadsOptions;
-  /** When this member was last seen alone with everything applied. */
+  /** The term and configuration in which this member was last a fully caught-up sole voter. */
   #aloneTerm = -1;
   #aloneChanges = -1;
 
@@ -60,14 +60,20 @@ export class LinearizableReads implements Reading {
     loop.schedule();
   }
 
-  /** Resolves with whether a quorum still follows this member, and all that was committed is applied. */
+  /**
+   * Resolves with whether a quorum still follows this member, once all committed entries are
+   * applied.
+   */
   confirm(): Promise<boolean> {
     return new Promise((resolve) => {
       this.afterReadIndex((error) => resolve(error === null));
     });
   }
 
-  /** Calls back if a quorum confirms that this member has led all the time since; else never. */
+  /**
+   * Calls `confirmed` only if a quorum confirms that this member has been the leader since this
+   * call.
+   */
   whileLeading(confirmed: () => void): void {
     const { loop, leadership } = this.#options;
     const { term } = loop;

@@ -1,9 +1,9 @@
 /**
- * Who waits for which proposal on this member. Every waiter is settled exactly once: by its
- * entry's outcome, by a timeout, or by the end of the member.
+ * Maps this member's proposals to their waiters. Each waiter is settled exactly once: by its
+ * entry's outcome, a timeout, or shutdown.
  *
- * Ids are kept by their low 48 bits, which are unique on this member (see RequestIds); an outcome
- * with another member's prefix is nobody's here.
+ * IDs are keyed by their low 48 bits, which are unique on this member (see RequestIds). Outcomes
+ * with another member's prefix are ignored.
  */
 
 import { assert } from "@kvorum/base";
@@ -35,7 +35,7 @@ export class PendingRequests {
     assert(this.#pending.size > size, "a request ID is already pending");
   }
 
-  /** The waiter of an applied entry, which is forgotten with this call. */
+  /** Removes and returns the waiter of an applied entry. */
   take(requestId: bigint): Waiter | null {
     if (this.#pending.size === 0) return null;
     if (Number(requestId >> 48n) !== this.#prefix) return null;
@@ -46,13 +46,13 @@ export class PendingRequests {
     return pending.waiter;
   }
 
-  /** Somebody still waits for the outcome. */
+  /** Whether a caller is still waiting for the outcome. */
   isWanted(idLow: number): boolean {
     const pending = this.#pending.get(idLow);
     return pending !== undefined && pending.waiter.isWanted !== false;
   }
 
-  /** Forgets a proposal that raft refused. */
+  /** Removes a proposal that raft rejected and returns its waiter. */
   withdraw(idLow: number): Waiter | null {
     const pending = this.#pending.get(idLow);
     if (pending === undefined) return null;
@@ -61,12 +61,12 @@ export class PendingRequests {
   }
 
   /**
-   * Fails what was proposed before `beforeMs`, each with the error for its age; the effect of such
-   * a request stays unknown.
+   * Fails the requests proposed before `beforeMs`, each with the error from `errorOf`. Whether they
+   * take effect is unknown.
    */
   expire(beforeMs: number, errorOf: (proposedMs: number) => RequestError): number {
     let expired = 0;
-    // Insertion order is the order of proposing, so the first young one ends the search.
+    // The map is in proposal order, so stop at the first request that has not timed out.
     for (const [idLow, pending] of this.#pending) {
       if (pending.proposedMs >= beforeMs) break;
       this.#pending.delete(idLow);

@@ -1,6 +1,6 @@
 /**
- * Admits requests to the Raft log: back-pressure, ids, timeouts. Clients' requests and the member's
- * own go the same way.
+ * Admits requests to the Raft log, handling backpressure, IDs and timeouts. Client requests and
+ * internal requests take the same path.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -14,7 +14,7 @@ import type { EffectLoop } from "./effect-loop.ts";
 import type { PendingRequests } from "./pending-requests.ts";
 import type { RequestIds } from "./request-ids.ts";
 
-/** Makes an entry's bytes for the id that it will be known by. */
+/** Encodes an entry with the given request ID. */
 export type EntryEncoder = (id: { readonly prefix: number; readonly low: number }) => Uint8Array;
 
 export interface ProposerOptions {
@@ -40,8 +40,9 @@ export class Proposer implements Proposing {
   }
 
   /**
-   * Proposes a request, here or through the leader. The waiter is called once, perhaps at once.
-   * @param caller - whom the entry is checked for when it is applied; null while auth is off.
+   * Proposes a request, locally or through the leader. The waiter is called once, possibly
+   * synchronously.
+   * @param caller - the identity to authorize when the entry is applied; null while auth is off.
    */
   propose(
     field: number,
@@ -56,8 +57,8 @@ export class Proposer implements Proposing {
   }
 
   /**
-   * As `propose`, for entries that have another form than a request.
-   * @param maxBytes - where another bound holds than for requests.
+   * Like `propose`, for entries with a different encoding.
+   * @param maxBytes - overrides the request size limit.
    */
   proposeEntry(encode: EntryEncoder, waiter: Waiter, maxBytes?: number): void {
     const { ids, clock } = this.#options;
@@ -65,20 +66,22 @@ export class Proposer implements Proposing {
     this.#add(low, encode({ prefix: ids.prefix, low }), waiter, clock.monotonicMs(), maxBytes);
   }
 
-  /** A proposal of the member's own; whoever needs it done proposes again later. */
+  /**
+   * Proposes an internal request and ignores the outcome. The caller retries later if necessary.
+   */
   proposeQuietly(field: number, request: Uint8Array): void {
     this.propose(field, request, { settled: () => {}, failed: () => {} });
   }
 
   /**
-   * Never through another leader. What is urgent goes past the limits of overload. True once the
-   * entry is in the own log; nobody waits for it.
+   * Proposes only if this member is the leader, without forwarding or waiting for the outcome.
+   * Urgent entries bypass the overload limits. Returns true if the entry is in the local log.
    */
   proposeAsLeader(encode: EntryEncoder, options: { readonly isUrgent?: boolean } = {}): boolean {
     return this.proposeAllAsLeader([encode], options);
   }
 
-  /** The same for entries that reach the disk together: all of them, or none. */
+  /** Like `proposeAsLeader`, for several entries that are written together: all or none. */
   proposeAllAsLeader(
     encoders: readonly EntryEncoder[],
     { isUrgent = false }: { readonly isUrgent?: boolean } = {},
@@ -91,7 +94,7 @@ export class Proposer implements Proposing {
     );
   }
 
-  /** The leader had no room for these. */
+  /** Fails requests that the leader rejected because of overload. */
   refused(requestIds: readonly bigint[]): void {
     const { proposals, metrics } = this.#options;
     for (const id of requestIds) {
@@ -102,7 +105,7 @@ export class Proposer implements Proposing {
     }
   }
 
-  /** Gives up on what was proposed before `beforeMs`; its effect stays unknown. */
+  /** Times out the requests proposed before `beforeMs`. Whether they take effect is unknown. */
   expire(beforeMs: number, errorOf: (proposedMs: number) => RequestError): void {
     const { proposals, metrics } = this.#options;
     metrics.proposalsFailed.add(proposals.expire(beforeMs, errorOf));
@@ -133,7 +136,7 @@ export class Proposer implements Proposing {
   #refusal(): RequestError | null {
     const { loop, backend, limits } = this.#options;
     if (loop.hasStopped) return new RequestError("Stopped");
-    // Batches that the disk does not take fast enough would pile up in memory.
+    // Unflushed batches would accumulate in memory if the disk is too slow.
     if (backend.pendingBytes > limits.pendingBackendBytes) {
       return new RequestError("TooManyRequests");
     }

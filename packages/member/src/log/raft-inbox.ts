@@ -1,19 +1,19 @@
 /**
- * What waits to go into raft: entries of this member, conf changes, and what followers have
- * forwarded. Everything that came since the last turn of the loop goes in together.
+ * Queue of proposals for raft: local entries, conf changes, and proposals forwarded by followers.
+ * Everything queued since the last loop iteration is submitted together.
  *
- * Without a leader, and while the leadership is handed over, raft takes no proposals; a leader that was
- * removed, or cannot be reached, would not get them. They wait here then instead of failing, each until
- * its client gives up or its request times out: a member that ends, however it does, costs the clients of
- * others nothing but the time until the next one leads. What was given up on must not take effect later,
- * when it could undo what others have written meanwhile.
+ * Raft accepts no proposals without a leader or during a leadership transfer, and a removed or
+ * unreachable leader would not receive them. In those cases proposals stay queued until the client
+ * cancels or the request times out, so losing a member only delays other members' clients until the
+ * next election. A canceled proposal must not take effect later, when it could overwrite newer
+ * writes.
  *
- * A leader takes one conf change at a time. The next, its own or a follower's, waits here until it has
- * applied the last one, since whoever proposed it would never hear of it again. What it was judged by has
- * changed then, so that it is judged anew.
+ * A leader accepts one conf change at a time. The next one, local or forwarded, stays queued until
+ * the previous one is applied, because it would otherwise be dropped silently. The membership has
+ * changed by then, so it is revalidated.
  *
- * A leader that has applied its own removal ends in a moment, and nobody takes anything from it: there
- * they fail at once, with an error by which clients know that they may try another member.
+ * A leader that has applied its own removal is about to stop and can replicate nothing. Its
+ * proposals fail immediately, with an error that lets clients retry on another member.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -33,9 +33,9 @@ export interface RaftInboxOptions {
   readonly node: RawNode;
   readonly proposals: PendingRequests;
   readonly clock: Clock;
-  /** Whether a follower's change of the membership may still be made after those before it. */
+  /** Whether a membership change from a follower is still valid after the changes before it. */
   readonly mayChange: (change: raftpb.ConfChange) => boolean;
-  /** This leader has no room for what a follower has forwarded. */
+  /** Called when this leader drops a forwarded proposal because of overload. */
   readonly refuse: (proposal: raftpb.Message) => void;
 }
 
@@ -46,12 +46,12 @@ export class RaftInbox {
   readonly #clock: Clock;
   readonly contact: LeaderContact;
   #entries: Uint8Array[] = [];
-  /** Of the entries, in their order: whom they belong to. */
+  /** Request IDs of `#entries`, in the same order. */
   #ids: number[] = [];
   #changes: { readonly change: raftpb.ConfChange; readonly isWanted: () => boolean }[] = [];
   #forwarded: Forwarded[] = [];
   #forwardedBytes = 0;
-  /** Something has waited here for longer than a turn. */
+  /** Whether any proposal has been queued for more than one iteration. */
   #hasWaited = false;
 
   constructor(options: RaftInboxOptions) {
@@ -66,12 +66,12 @@ export class RaftInbox {
     return this.#entries.length + this.#changes.length + this.#forwarded.length === 0;
   }
 
-  /** A leader is known, can be reached and takes proposals. */
+  /** Whether a leader is known, reachable and accepting proposals. */
   get isOpen(): boolean {
     return this.#node.canReachLead && this.#node.leadTransferee === 0n && this.contact.isThere;
   }
 
-  /** Something waits that raft would take now. */
+  /** Whether raft would accept any queued proposal now. */
   get isReady(): boolean {
     if (this.isEmpty || !this.isOpen) return false;
     return (
@@ -91,8 +91,8 @@ export class RaftInbox {
   }
 
   /**
-   * A proposal of a follower, for which this member leads or led a moment ago. False: it goes into raft as
-   * it comes.
+   * Queues a follower's proposal if it has to wait; this member is or recently was the leader.
+   * Returns false if the caller should pass it straight to raft.
    */
   hold(message: raftpb.Message): boolean {
     if (this.isOpen && !this.#isEarlyChange(message)) return false;
@@ -104,7 +104,9 @@ export class RaftInbox {
     return true;
   }
 
-  /** Gives raft everything, if it takes proposals now. To be called with every tick while some wait. */
+  /**
+   * Submits all queued proposals if raft accepts them now. Call on every tick while any are queued.
+   */
   propose(): void {
     if (this.isEmpty) return;
     if (!this.isOpen) {
@@ -132,14 +134,14 @@ export class RaftInbox {
         for (const id of ids) this.#proposals.withdraw(id)?.failed(error);
       }
     }
-    // A refused one has no effect; whoever proposed it waits as long as it likes to, as in etcd.
+    // A rejected change has no effect, and its caller waits until it cancels, as in etcd.
     while (this.#changes.length > 0 && !this.#node.hasPendingChange) {
       this.#node.proposeConfChange(this.#changes.shift()!.change);
     }
     this.#hasWaited = !this.isEmpty;
   }
 
-  /** What has waited goes into raft, or on to the leader. */
+  /** Passes a queued proposal to raft, which appends it or forwards it to the leader. */
   #pass(message: raftpb.Message): void {
     const { mayChange, refuse } = this.#options;
     if (this.#node.role === "leader" && !changesIn(message).every(mayChange)) return;
@@ -150,7 +152,7 @@ export class RaftInbox {
     return this.#node.hasPendingChange && message.entries.some(isConfChangeEntry);
   }
 
-  /** Nobody waits for these any more, and their clients may have tried again. */
+  /** Drops canceled and timed-out proposals, since their clients may have retried. */
   #forgetUnwanted(): void {
     const oldestMs = this.#clock.monotonicMs() - FORWARDED_WAIT_MS;
     while (this.#forwarded.length > 0 && this.#forwarded[0]!.sinceMs <= oldestMs) {
@@ -164,7 +166,7 @@ export class RaftInbox {
   }
 }
 
-/** Without those that cannot be read, which raft refuses. */
+/** Decodes a message's conf changes, skipping malformed ones, which raft rejects. */
 function changesIn({ entries }: raftpb.Message): raftpb.ConfChange[] {
   const changes: raftpb.ConfChange[] = [];
   for (const { Type, Data } of entries) {

@@ -1,9 +1,9 @@
 /**
- * Linearizable reads that need a round of raft: all readers of one turn share one read index, and
- * are served once apply has reached it. docs/spec/apply.md 10.
+ * Batches linearizable reads that need a raft round trip. All readers of one iteration share a read
+ * index and are served once it has been applied. docs/spec/apply.md 10.
  *
- * A round is asked again under a new id every RETRY_MS, because raft drops requests silently;
- * readers fail with LeaderChanged when the leader changes and with Timeout after the request
+ * A round is retried with a new ID every READ_INDEX_RETRY_MS, because raft drops requests silently.
+ * Readers fail with LeaderChanged when the leader changes, and with Timeout after the request
  * timeout.
  */
 
@@ -11,7 +11,7 @@ import { assert } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { RawNode, ReadState } from "@kvorum/raft";
 
-/** Before an unanswered round is asked again. */
+/** Delay before retrying a round that got no response. */
 export const READ_INDEX_RETRY_MS = 500;
 
 type Reader = (error: RequestError | null) => void;
@@ -23,7 +23,7 @@ interface Waiting {
 
 interface Round {
   readonly readers: Waiting[];
-  /** Every context under which this round was asked. */
+  /** The contexts of all attempts for this round. */
   readonly contexts: Set<string>;
   askedMs: number;
 }
@@ -37,7 +37,7 @@ export class ReadIndexes {
   readonly #nextContext: () => Uint8Array;
   readonly #timeoutMs: number;
   #gathering: Waiting[] = [];
-  /** One round at a time; readers that come meanwhile share the next. */
+  /** The round in flight. Readers that arrive during it share the next round. */
   #round: Round | null = null;
   readonly #confirmed: Confirmed[] = [];
 
@@ -53,7 +53,7 @@ export class ReadIndexes {
     return count;
   }
 
-  /** Readers gathered and no round is under way. */
+  /** Whether readers are waiting and no round is in flight. */
   get wantsRound(): boolean {
     return this.#round === null && this.#gathering.length > 0;
   }
@@ -62,7 +62,7 @@ export class ReadIndexes {
     this.#gathering.push({ reader, sinceMs: nowMs });
   }
 
-  /** Asks raft for the readers that gathered, unless a round is under way. */
+  /** Requests a read index for the waiting readers, unless a round is in flight. */
   startRound(node: RawNode, nowMs: number): void {
     if (this.#round !== null || this.#gathering.length === 0) return;
     this.#round = { readers: this.#gathering, contexts: new Set(), askedMs: nowMs };
@@ -70,7 +70,7 @@ export class ReadIndexes {
     this.#ask(this.#round, node, nowMs);
   }
 
-  /** Repeats an unanswered round and fails readers that waited too long. */
+  /** Retries a round that got no response, and fails readers that timed out. */
   tick(node: RawNode, nowMs: number): void {
     const oldest = nowMs - this.#timeoutMs;
     const round = this.#round;

@@ -1,10 +1,11 @@
 /**
- * What a leader tells a follower whose proposals it has no room for. Without it their clients would wait
- * for the whole request timeout, and not know that nothing has happened. docs/spec/peer-protocol.md 5.
+ * The message with which an overloaded leader rejects a follower's proposals. Without it, clients
+ * would wait for the full request timeout and not learn that their requests had no effect.
+ * docs/spec/peer-protocol.md 5.
  *
- * It is a MsgAppResp that rejects, with the ids of the requests as its context: eight bytes each, big
- * endian. Leaders send no MsgAppResp otherwise, and whoever does not know this one ignores it: raft has no
- * use for such an answer where it does not lead, and drops those of a term that is over.
+ * It is a rejecting MsgAppResp whose context holds the request IDs, eight bytes each, big-endian.
+ * Leaders send no other MsgAppResp, and members without this extension ignore it: raft ignores a
+ * MsgAppResp on a non-leader, and drops those from an earlier term.
  */
 
 import { DecodeError, raftpb, v2pb } from "@kvorum/proto";
@@ -14,7 +15,7 @@ import { EntryParser } from "@kvorum/store";
 const ID_BYTES = 8;
 const NO_IDS: readonly bigint[] = [];
 
-/** The answer of a leader; null where nobody waits for the entries by an id. */
+/** Builds the leader's rejection of `proposal`. Returns null if no entry has a request ID. */
 export function refusalOf(
   proposal: raftpb.Message,
   leader: { readonly id: bigint; readonly term: number },
@@ -46,7 +47,7 @@ export function refusalOf(
   };
 }
 
-/** The ids of requests that certainly did not happen; none where the message is something else. */
+/** Returns the IDs of the rejected requests, which had no effect. Empty for any other message. */
 export function refusedIds({ type, reject, context }: raftpb.Message): readonly bigint[] {
   if (type !== MessageType.MsgAppResp || !reject || context === null) return NO_IDS;
   const view = new DataView(context.buffer, context.byteOffset, context.byteLength);

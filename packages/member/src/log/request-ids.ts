@@ -1,6 +1,6 @@
 /**
- * Ids that no other request in the cluster carries: the low 16 bits of the member id, then 40 bits
- * of the start time in Unix milliseconds, then a counter of 8 bits that carries into the time part.
+ * Generates cluster-unique request IDs: the low 16 bits of the member ID, then 40 bits of the start
+ * time in Unix milliseconds, then an 8-bit counter that carries into the time bits.
  * docs/spec/apply.md 2.1.
  */
 
@@ -19,25 +19,25 @@ export class RequestIds {
     this.#low = (Math.floor(startMs) % 2 ** 40) * 256;
   }
 
-  /** Takes the next id; `low` of it is what `nextLow` returns. */
+  /** Returns the next full ID. Its low 48 bits come from `nextLow`. */
   next(): bigint {
     return this.#base | BigInt(this.nextLow());
   }
 
-  /** The low 48 bits of the next id: the cheap form for the hot path. */
+  /** Returns the low 48 bits of the next ID. Cheaper than `next`, for the hot path. */
   nextLow(): number {
     this.#low = (this.#low + 1) % COUNTER_SPACE;
     return this.#low;
   }
 
-  /** Eight fresh bytes that name a round of read indexes. */
+  /** Returns a unique eight-byte context for a read index request. */
   nextContext(): Uint8Array {
     const context = new Uint8Array(8);
     new DataView(context.buffer).setBigUint64(0, this.next());
     return context;
   }
 
-  /** An id for a lease that its client did not choose: positive and never zero. */
+  /** Returns a positive, non-zero ID for a lease whose client did not specify one. */
   nextLeaseId(): bigint {
     for (;;) {
       const id = this.next() & 0x7fff_ffff_ffff_ffffn;
@@ -46,7 +46,7 @@ export class RequestIds {
   }
 }
 
-/** An id as a whole, from its two parts. */
+/** Combines the two parts of a request ID. */
 export function requestIdOf({
   prefix,
   low,

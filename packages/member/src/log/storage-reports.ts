@@ -1,8 +1,7 @@
 /**
- * Tells raft once, and not again and again, what the disk holds. While entries are on their way to
- * the disk, every append that raft asks for carries the news that they are stored, since it cannot
- * know which of the appends will be the first to arrive. After the first one the others are stale,
- * and raft would log each of them.
+ * Deduplicates storage acknowledgments to raft. While entries are being written, raft attaches
+ * their acknowledgment to every append, because it cannot know which append completes first. All
+ * but the first are stale, and raft would log each of them.
  */
 
 import type { raftpb } from "@kvorum/proto";
@@ -14,8 +13,9 @@ export class StorageReports {
   #logTerm = 0;
 
   /**
-   * True if raft must be told, in the order in which it made the responses. A new term makes old
-   * news new: what was reported in the old one did not count. Snapshots are always news.
+   * Whether the response must be delivered to raft. Call in the order in which raft created the
+   * responses. A repeat in a new term is delivered, because the report from the old term was
+   * ignored. Snapshot responses are always delivered.
    */
   isNews(response: raftpb.Message): boolean {
     if (response.type !== MessageType.MsgStorageAppendResp || response.snapshot !== null) {

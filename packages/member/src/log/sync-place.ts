@@ -1,4 +1,7 @@
-/** Where the log is synced: on the member's thread, or in the pool. docs/decisions/0004. */
+/**
+ * Chooses whether to sync the log on the member's thread or in the thread pool.
+ * docs/decisions/0004.
+ */
 
 import type { Clock } from "@kvorum/base";
 import { MAX_HOLD_MS, SYNC_ASIDE_MS, SYNC_INLINE_LIMIT_MS } from "../common/limits.ts";

@@ -1,17 +1,17 @@
 /**
- * How log entries travel between this member and the others, for the v2 API's `/v2/stats`: messages
- * with entries, the empty ones that carry a commit included, and how long followers take to answer.
+ * Replication statistics for the v2 API's `/v2/stats`: append messages (including empty ones that
+ * only carry a commit index) and follower latency.
  */
 
 import type { Clock } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 
-/** Messages that a rate is taken over, at most. */
+/** Maximum number of recent messages that a rate is computed from. */
 const RATE_MESSAGES = 200;
-/** Without a message for this long a rate is zero. */
+/** A rate is zero after this long without a message. */
 const RATE_IDLE_MS = 1000;
-/** Bytes of a message without its entries, about. */
+/** Approximate size of a message without its entries. */
 const MESSAGE_BYTES = 32;
 
 export interface TrafficRate {
@@ -51,7 +51,7 @@ export class AppendTraffic {
   }
 }
 
-/** Milliseconds from an append to its answer. */
+/** A follower's latency from an append to its response, in milliseconds. */
 export interface FollowerStatistics {
   readonly currentMs: number;
   readonly averageMs: number;
@@ -63,7 +63,7 @@ export interface FollowerStatistics {
 }
 
 interface Follower {
-  /** Of the oldest append without an answer; null where there is none. */
+  /** When the oldest unacknowledged append was sent; null if there is none. */
   sentMs: number | null;
   currentMs: number;
   sumMs: number;
@@ -89,7 +89,7 @@ export class AppendStatistics {
       if (message.type !== MessageType.MsgApp) continue;
       const nowMs = this.#clock.monotonicMs();
       this.sent.add(sizeOf(message), nowMs);
-      // One that only tells the commit index is not answered.
+      // An append that only carries the commit index gets no response.
       if (!message.reject) this.#follower(message.to).sentMs ??= nowMs;
     }
   }

@@ -1,11 +1,11 @@
 /**
- * Spares followers the appends that only tell a commit index, while writes follow each other so closely
- * that the next one tells it as well. For a caller who writes in a loop these notices are a third of all
- * messages, and each wakes a follower. docs/spec/peer-protocol.md 6.
+ * Suppresses commit notices (appends that only carry a commit index) while writes are so frequent
+ * that the next append carries the index anyway. For a client that writes in a loop, notices are a
+ * third of all messages, and each wakes a follower. docs/spec/peer-protocol.md 6.
  *
- * A notice waits only if entries came right behind the last one, and never for a follower that has lately
- * forwarded a request: its clients wait for the commit. Raft takes a notice that is left out as it takes
- * a lost one.
+ * A notice is delayed only if entries closely followed the previous one. It is never delayed for a
+ * follower that recently forwarded a request, because its clients are waiting for the commit. Raft
+ * treats a suppressed notice as a lost message.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -13,12 +13,15 @@ import type { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { COMMIT_NOTICE_WAIT_MS, FORWARDING_MEMORY_MS } from "../common/limits.ts";
 
-/** Timers count whole milliseconds: a notice with less time left does not wait for another one. */
+/**
+ * Timers have millisecond resolution, so a notice with less time left than this is sent
+ * immediately.
+ */
 const LEAST_WAIT_MS = 0.5;
 
 interface Follower {
   waiting: raftpb.Message | null;
-  /** When raft gave the first notice that no entries have followed; null without one. */
+  /** When raft produced the first notice since the last entries; null if there is none. */
   noticeMs: number | null;
   isInRun: boolean;
   forwardedMs: number;
@@ -27,7 +30,7 @@ interface Follower {
 export interface CommitNoticesOptions {
   readonly clock: Clock;
   readonly timers: Timers;
-  /** For notices that have waited in vain. */
+  /** Sends delayed notices that no append has superseded. */
   readonly send: (messages: readonly raftpb.Message[]) => void;
 }
 
@@ -40,7 +43,7 @@ export class CommitNotices {
     this.#options = options;
   }
 
-  /** What is to leave now, of these messages and of the notices that wait. */
+  /** Returns the messages to send now, from `messages` and the delayed notices. */
   sift(messages: readonly raftpb.Message[]): raftpb.Message[] {
     const leaving: raftpb.Message[] = [];
     for (let i = 0; i < messages.length; i++) {
@@ -53,7 +56,7 @@ export class CommitNotices {
     return leaving;
   }
 
-  /** Before raft gets the messages. */
+  /** Records which followers forward requests. Call before raft receives the messages. */
   received(messages: readonly raftpb.Message[]): void {
     for (let i = 0; i < messages.length; i++) {
       const { type, from } = messages[i]!;
@@ -63,7 +66,7 @@ export class CommitNotices {
     }
   }
 
-  /** Sends what waits. */
+  /** Sends all delayed notices. */
   readonly flush = (): void => {
     this.#timer?.cancel();
     this.#timer = null;
@@ -72,7 +75,10 @@ export class CommitNotices {
     if (leaving.length > 0) this.#options.send(leaving);
   };
 
-  /** Before the way to the member is closed: a notice may tell it of its removal. */
+  /**
+   * Call before closing the connection to the member, since a delayed notice may commit its
+   * removal.
+   */
   forget(id: bigint): void {
     this.flush();
     this.#followers.delete(id);
@@ -82,9 +88,9 @@ export class CommitNotices {
     const { clock, timers } = this.#options;
     const nowMs = clock.monotonicMs();
     const follower = this.#followers.get(append.to) ?? this.#add(append.to);
-    // Every append tells the newest commit index.
+    // Every append carries the latest commit index, superseding a delayed notice.
     follower.waiting = null;
-    // Raft's mark on an append that tells nothing else, and wants no answer.
+    // Raft sets `reject` on an append that only carries the commit index and needs no response.
     const isNotice = append.reject;
     if (!isNotice) {
       if (follower.noticeMs !== null) {
@@ -100,7 +106,9 @@ export class CommitNotices {
     return true;
   }
 
-  /** The notice for which it was set may be gone, and a younger one waiting. */
+  /**
+   * Flushes or re-arms: the timer's notice may have been superseded and a newer one may be waiting.
+   */
   readonly #onTimer = (): void => {
     const { clock, timers } = this.#options;
     let oldestMs = Number.POSITIVE_INFINITY;

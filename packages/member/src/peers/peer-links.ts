@@ -1,7 +1,7 @@
 /**
- * From raft to the transport: messages, who is a peer, and who is connected. A MsgSnap never goes
- * through the transport's queues; it becomes a real snapshot first. docs/spec/peer-protocol.md 2, 3
- * and 7.
+ * Connects raft to the transport: sends messages, maintains the peer set, and reports connectivity.
+ * A MsgSnap bypasses the transport's queues and is first turned into a full snapshot.
+ * docs/spec/peer-protocol.md 2, 3 and 7.
  */
 
 import type { PeerTransport } from "@kvorum/peer";
@@ -30,13 +30,13 @@ export class PeerLinks {
     this.#options = options;
   }
 
-  /** Raft's messages, in order. */
+  /** Sends raft's messages in order. Commit notices may be delayed. */
   send(messages: readonly raftpb.Message[]): void {
     const leaving = this.#options.notices.sift(messages);
     if (leaving.length > 0) this.sendNow(leaving);
   }
 
-  /** The same for messages of which none is to wait. */
+  /** Like `send`, but never delays a message. */
   sendNow(messages: readonly raftpb.Message[]): void {
     const { appends, transport, outgoing } = this.#options;
     appends.countSent(messages);
@@ -48,7 +48,7 @@ export class PeerLinks {
     } else transport.send(messages);
   }
 
-  /** Makes the transport's peers those of the list; the own id is left out. */
+  /** Adds the members as peers of the transport, skipping the local member. */
   connect(members: readonly BootstrapMember[]): void {
     for (const { id, peerUrls } of members) {
       if (id === this.#options.localId) continue;
@@ -57,7 +57,7 @@ export class PeerLinks {
     }
   }
 
-  /** After a conf change: the member may be new, elsewhere or gone. */
+  /** Call after a conf change, which may have added, updated or removed member `id`. */
   changed(id: bigint): void {
     const { localId, store } = this.#options;
     if (id === localId) return;
@@ -66,7 +66,7 @@ export class PeerLinks {
     else this.#forget(id);
   }
 
-  /** After a snapshot: whoever was a peer may be none. */
+  /** Call after a snapshot, which may have added or removed any peer. */
   replaced(): void {
     const { members } = this.#options.store;
     for (const id of this.#peers) {
@@ -88,21 +88,24 @@ export class PeerLinks {
     return id === this.#options.localId || this.#options.transport.activeSinceMs(id) !== null;
   }
 
-  /** Connected since `sinceMs` or longer; the local member always is. */
+  /**
+   * Whether the member has been connected since `sinceMs` or earlier. Always true for the local
+   * member.
+   */
   isActiveSince(id: bigint, sinceMs: number): boolean {
     if (id === this.#options.localId) return true;
     const activeSinceMs = this.#options.transport.activeSinceMs(id);
     return activeSinceMs !== null && activeSinceMs <= sinceMs;
   }
 
-  /** A majority of the voters is connected since `sinceMs` or longer. */
+  /** Whether a majority of the voters has been connected since `sinceMs` or earlier. */
   hasQuorumSince(sinceMs: number): boolean {
     const voters = this.#options.store.members.list.filter(({ isLearner }) => !isLearner);
     const connected = voters.filter(({ id }) => this.isActiveSince(id, sinceMs)).length;
     return connected > Math.floor(voters.length / 2);
   }
 
-  /** The other voter that is connected longest; null where none is. */
+  /** The other voter that has been connected the longest; null if none is connected. */
   get longestActiveVoter(): bigint | null {
     const { localId, store } = this.#options;
     let longest: bigint | null = null;

@@ -1,4 +1,4 @@
-/** Where the transport delivers what comes from other members, and what it learns of them. */
+/** Receives peer messages and peer status reports from the transport. */
 
 import type { PeerReceiver } from "@kvorum/peer";
 import type { Store } from "@kvorum/store";
@@ -35,7 +35,7 @@ export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
       loop.reportUnreachable(id);
     },
     reportSnapshot: (id, outcome) => outgoing.ended(id, outcome),
-    // A peer says, by refusing us, that we are no member any more.
+    // A peer rejected this member because it was removed from the cluster.
     removedFromCluster: () => departure.leave(0),
   };
 }

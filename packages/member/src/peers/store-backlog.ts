@@ -1,11 +1,11 @@
 /**
- * Bounds what other members can pile up here while the store does not write its batches, for a
- * defragmentation or a slow disk. Over the limit, appends are dropped as if the network had lost them, and
- * forwarded requests are refused. The leader is told of nothing that was not taken, and heartbeats go on,
- * so that nobody stands for election; they also bring the appends back once the store has caught up.
+ * Applies backpressure to peers while the store cannot flush its batches, because of a
+ * defragmentation or a slow disk. Above the limit, appends are dropped as if lost by the network,
+ * and forwarded requests are rejected. Nothing dropped is acknowledged. Heartbeats continue, which
+ * prevents elections and resumes appends once the store has caught up.
  *
- * A member that stops takes no more of them either: otherwise it would wait for its disk as long as
- * others write.
+ * A member that is shutting down also drops these messages. Otherwise it would keep waiting for its
+ * disk for as long as other members write.
  */
 
 import { raftpb } from "@kvorum/proto";
@@ -18,21 +18,21 @@ export interface StoreBacklogOptions {
   readonly backend: Pick<Backend, "pendingBytes">;
   readonly logger: Pick<Logger, "warn">;
   readonly limits: Pick<FlowLimits, "pendingBackendBytes">;
-  /** A proposal that was dropped for lack of room. */
+  /** Called with a proposal that was dropped because of the limit. */
   readonly refused: (proposal: raftpb.Message) => void;
 }
 
 export class StoreBacklog {
   readonly #options: StoreBacklogOptions;
   #isOver = false;
-  /** Once the member stops: what it still takes. */
+  /** During shutdown, selects the messages that are still accepted. */
   #passesAtEnd: ((message: raftpb.Message) => boolean) | null = null;
 
   constructor(options: StoreBacklogOptions) {
     this.#options = options;
   }
 
-  /** The messages that raft may have now. */
+  /** Returns the messages that may be passed to raft now. */
   admit(messages: readonly raftpb.Message[]): readonly raftpb.Message[] {
     if (this.#passesAtEnd !== null) return messages.filter(this.#passesAtEnd);
     const { backend, limits, logger, refused } = this.#options;
@@ -52,14 +52,20 @@ export class StoreBacklog {
     });
   }
 
-  /** The member stops. Requests go on through it to the next leader, unless it leads to the end. */
+  /**
+   * Call on shutdown. Proposals are still forwarded to the next leader, unless this member remains
+   * leader.
+   */
   end({ isLeader }: { readonly isLeader: boolean }): void {
     this.#passesAtEnd = (message) =>
       !bringsLoad(message) || (message.type === MessageType.MsgProp && !isLeader);
   }
 }
 
-/** Changes of the membership are few, and nobody proposes them again. */
+/**
+ * Whether a message is subject to backpressure. Membership changes are exempt: they are rare and
+ * not retried.
+ */
 function bringsLoad({ type, entries }: raftpb.Message): boolean {
   if (type === MessageType.MsgApp) return true;
   if (type !== MessageType.MsgProp) return false;

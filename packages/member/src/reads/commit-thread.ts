@@ -1,20 +1,20 @@
 /**
- * Writes a very large batch of the store on a thread of its own, which lives as long as that takes.
- * It is the readers' thread in another role, so that a bundle has one file for both.
+ * Writes a very large store batch on a dedicated worker thread, which exits afterwards. It shares
+ * the reader threads' entry point, so that a bundle needs only one file for both.
  */
 
 import { type MessagePort, Worker } from "node:worker_threads";
 import { type CommitPart, type CommitThread, ReceivedBatch } from "@kvorum/storage";
 import { readerThreadUrl } from "./thread-readers.ts";
 
-/** The data of a thread that is to write. */
+/** The `workerData` that selects the commit role. */
 export const COMMITS = "commits";
 
 type ToCommitThread =
   | { readonly part: CommitPart }
   | { readonly commit: { readonly path: string; readonly isSynced: boolean } };
 
-/** What came of it: an error's text, and its number where the engine gives one. */
+/** The commit's result. A failure has the error message and LMDB's error code, if any. */
 type Outcome = { readonly failure: null | { readonly reason: string; readonly code: unknown } };
 
 export function openCommitThread(): CommitThread {
@@ -27,7 +27,7 @@ export function openCommitThread(): CommitThread {
     worker.on("error", reject);
     worker.on("exit", () => reject(new Error("the thread that writes a batch has ended")));
   });
-  // Whoever asks for the commit hears of it.
+  // Avoid an unhandled rejection; the caller of `commit` receives the error.
   outcome.catch(() => {});
   const tell = (message: ToCommitThread, transferred: ArrayBuffer[] = []): void =>
     worker.postMessage(message, transferred);
@@ -40,7 +40,7 @@ export function openCommitThread(): CommitThread {
   };
 }
 
-/** The thread's side. */
+/** Runs on the worker thread: receives the batch and commits it. */
 export function serveCommit(port: MessagePort): void {
   const batch = new ReceivedBatch();
   const end = (failure: Outcome["failure"]): void => {

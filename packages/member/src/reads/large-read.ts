@@ -22,7 +22,9 @@ export interface LargeReadParts {
   readonly jobs: SlicedJobs;
   readonly logger: Logger;
   readonly budget: ReadBudget;
-  /** Whether a snapshot is about to replace the store. No read starts until it has. */
+  /**
+   * Whether a snapshot is about to replace the store. No read starts until the replacement is done.
+   */
   isReplacingStore(): boolean;
 }
 

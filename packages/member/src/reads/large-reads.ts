@@ -92,7 +92,7 @@ export class LargeReads {
     });
   }
 
-  /** Time is counted in sweeps, so clients are not blamed while the process is suspended. */
+  /** Time is counted in sweeps, so that a process suspension does not make clients look slow. */
   #sweep(): void {
     const { budget } = this.#parts;
     let lacksMemory = budget.isShort;

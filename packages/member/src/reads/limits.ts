@@ -40,8 +40,8 @@ export const SWEEP_INTERVAL_MS = 100;
 export const TRIM_AFTER_MS = 1000;
 
 /**
- * If a read still lacks memory, a response is canceled whose client has accepted no chunk for
- * EVICT_IDLE_MS, or that has been sending for EVICT_SENDING_MS.
+ * If a read still lacks memory, a response is canceled if its client has accepted no chunk for
+ * EVICT_IDLE_MS or if it has been sending for EVICT_SENDING_MS.
  */
 export const EVICT_IDLE_MS = 3000;
 export const EVICT_SENDING_MS = 60_000;

@@ -1,8 +1,8 @@
 /**
- * A snapshot of the leader on its way in: the database goes to a file, is checked and made into a
- * store of ours beside the present one, and only then is offered to raft, through the effect loop.
- * If raft takes it, the loop goes on with it; if not, nothing is left. docs/spec/peer-protocol.md 7;
- * docs/spec/disk-format.md 3.8.
+ * Receives a snapshot from the leader. The database is written to a file, verified, and converted
+ * to a Kvorum store next to the current one. Only then is it offered to raft through the effect
+ * loop. If raft accepts it, the loop installs it; otherwise it is deleted.
+ * docs/spec/peer-protocol.md 7; docs/spec/disk-format.md 3.8.
  */
 
 import { join } from "node:path";
@@ -35,13 +35,13 @@ export interface IncomingSnapshotsOptions {
 interface Arriving {
   readonly index: number;
   readonly isCopy: boolean;
-  /** Where the database is kept. */
+  /** Final path of the received database. */
   readonly path: string;
-  /** What the message says beside the database; null where the database says it. */
+  /** The v2 tree from the message; null if the database contains that data. */
   readonly tree: SnapshotTree | null;
 }
 
-/** Of a database on its way in, after which it is synced once. */
+/** An incoming database is synced after every this many bytes. */
 const BYTES_PER_SYNC = 16 << 20;
 
 export class IncomingSnapshots {
@@ -55,7 +55,8 @@ export class IncomingSnapshots {
   }
 
   /**
-   * @param format - null: a bbolt file.
+   * Starts receiving a snapshot.
+   * @param format - the database format; null for a bbolt file.
    * @throws SnapshotRefused
    */
   open(message: raftpb.Message, format: string | null): SnapshotSink {
@@ -86,9 +87,9 @@ export class IncomingSnapshots {
     this.#arriving = arriving;
     const startMs = this.#options.clock.monotonicMs();
     let offset = 0;
-    // bbolt files have no checksums; records in our own format have theirs.
+    // bbolt files have no checksums; records in Kvorum's format have their own.
     const checksums = arriving.isCopy ? null : new BlockChecksums();
-    // While the rest arrives, the disk takes what is there: the last sync has little left to do.
+    // Sync in the background while receiving, so that the final sync is short.
     let syncedBytes = 0;
     let isSyncing = false;
     let synced: Promise<void> = Promise.resolve();
@@ -120,7 +121,7 @@ export class IncomingSnapshots {
       finish: async () => {
         try {
           await this.#options.files.run(async (signal) => {
-            // The system tells of pages that it lost only once: the last sync would not hear of them.
+            // The OS reports a writeback error only once, so the final sync would miss it.
             await synced;
             if (syncError !== null) throw syncError;
             await this.#keep(file, path, { arriving, checksums });
@@ -146,7 +147,7 @@ export class IncomingSnapshots {
     this.#hasStopped = true;
   }
 
-  /** Under the name that a restart looks for. */
+  /** Syncs the file and renames it to the path that recovery looks for. */
   async #keep(
     file: OpenFile,
     path: string,
@@ -159,7 +160,8 @@ export class IncomingSnapshots {
     });
     metrics.snapDbFsyncDuration.observe((clock.monotonicMs() - startMs) / 1000);
     file.close();
-    // A crash may come before the store is replaced, and the file wait for the next start for long.
+    // After a crash before the store is replaced, the file may stay on disk a long time until
+    // restart.
     if (checksums !== null) disk.snapshotFiles.saveChecksums(arriving.path, checksums.finish());
     disk.fileSystem.rename({ from: path, to: arriving.path });
     disk.fileSystem.syncDirectory(disk.directory.snapDirectory);
@@ -189,12 +191,15 @@ export class IncomingSnapshots {
       }
     }
     this.#arriving = null;
-    // Raft has the entries already, or another leader.
+    // Raft already has the entries, or follows a different leader.
     if (!isTaken) logger.info("ignored snapshot", { "snapshot-index": index });
   }
 }
 
-/** What releases before 3.6 take their membership from. @throws SnapshotRefused */
+/**
+ * Decodes the v2 tree, from which releases before 3.6 read their membership. @throws
+ * SnapshotRefused
+ */
 function treeOf(snapshot: raftpb.Snapshot): SnapshotTree | null {
   if (snapshot.data === null || snapshot.data.length === 0) return null;
   let tree: SnapshotTree;

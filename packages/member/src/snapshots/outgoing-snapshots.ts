@@ -1,15 +1,15 @@
 /**
- * Snapshots for followers that need entries which this leader has no more. Raft's own message only
- * triggers one: what is sent is the state as applied when its turn comes, with its database as a
- * bbolt file, or as a copy of the engine's for a member that takes such. docs/spec/apply.md 9;
- * docs/spec/peer-protocol.md 7.
+ * Sends snapshots to followers that need entries this leader has already compacted. Raft's message
+ * is only a trigger: the snapshot contains the applied state at the time of the export. The
+ * database is sent as a bbolt file, or as an LMDB copy if the follower accepts that.
+ * docs/spec/apply.md 9; docs/spec/peer-protocol.md 7.
  *
- * While one is on its way, and until the follower has caught up or HOLD_MS have passed, the log in
- * memory keeps its entries: otherwise the follower would need the next snapshot at once.
+ * The in-memory log is not trimmed during a transfer, nor afterwards until the follower has caught
+ * up or HOLD_MS has passed. Otherwise the follower would immediately need another snapshot.
  *
- * Raft asks again as soon as it hears of a failure. To a follower that takes none, with a full disk
- * for example, the whole database would go several times a second; so raft hears of further
- * failures in a row after a growing pause.
+ * Raft retries as soon as a failure is reported. A follower that keeps failing (with a full disk,
+ * for example) would be sent the whole database several times a second, so consecutive failures are
+ * reported with exponential backoff.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -24,9 +24,9 @@ import { copyDatabase, type ExportedDatabase, exportDatabase } from "../disk/dat
 import type { Disk } from "../disk/disk.ts";
 import type { FileJobs } from "../disk/file-jobs.ts";
 
-/** Entries are kept that long after a transfer, in milliseconds. */
+/** How long entries are retained after a transfer, in milliseconds. */
 const HOLD_MS = 30_000;
-/** After the second failure in a row; doubled with each that follows. */
+/** Backoff after the second consecutive failure; doubled for each further one. */
 const FIRST_PAUSE_MS = 200;
 const MAX_PAUSE_MS = 5000;
 
@@ -36,13 +36,13 @@ export interface OutgoingSnapshotsOptions {
   readonly logger: Logger;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Null: bbolt files are all that this member can send. */
+  /** Null if this member can only send bbolt files. */
   readonly copies: StoreCopies | null;
-  /** Resolves when the backend holds a fresh checkpoint of the key index, or none can be had. */
+  /** Resolves when the backend holds a fresh key index checkpoint, or none can be made. */
   readonly checkpointed: () => Promise<void>;
-  /** The message could not be sent: raft has to know. */
+  /** Notifies raft that the message could not be sent. */
   readonly dropped: (id: bigint) => void;
-  /** Tells raft how a transfer ended; on a failure it asks for the next snapshot. */
+  /** Reports a transfer's outcome to raft, which requests another snapshot after a failure. */
   readonly reported: (id: bigint, outcome: "finish" | "failure") => void;
   readonly failed: (error: unknown) => void;
 }
@@ -54,23 +54,27 @@ export class OutgoingSnapshots {
   #waiting: raftpb.Message[] = [];
   #isExporting = false;
   #hasStopped = false;
-  /** Members that a snapshot is on its way to. */
+  /** Members with a snapshot queued or in flight. */
   readonly #sending = new Set<bigint>();
-  /** Until when entries are kept for whom. */
+  /** For each follower, the time until which entries are retained for it. */
   readonly #heldUntilMs = new Map<bigint, number>();
-  /** Followers whose last transfers failed, and what raft will hear of the last one. */
+  /**
+   * Followers whose last transfer failed, with the backoff and the timer that reports the failure.
+   */
   readonly #failing = new Map<bigint, { readonly pauseMs: number; readonly report: TimerHandle }>();
 
   constructor(options: OutgoingSnapshotsOptions) {
     this.#options = options;
   }
 
-  /** The transport tells this part how its transfers end, so it is opened after it. */
+  /**
+   * Sets the transport. It is opened after this object, because it reports transfer outcomes here.
+   */
   attach(transport: PeerTransport): void {
     this.#transport = transport;
   }
 
-  /** Takes a MsgSnap of raft. */
+  /** Queues a MsgSnap from raft. */
   add(message: raftpb.Message): void {
     if (
       this.#hasStopped ||
@@ -85,7 +89,7 @@ export class OutgoingSnapshots {
     if (!this.#isExporting) this.#export();
   }
 
-  /** A transfer ended, well or not. */
+  /** Call when a transfer has finished or failed. */
   ended(id: bigint, outcome: "finish" | "failure"): void {
     const { clock, timers, reported } = this.#options;
     if (this.#sending.delete(id)) this.#heldUntilMs.set(id, clock.monotonicMs() + HOLD_MS);
@@ -102,7 +106,9 @@ export class OutgoingSnapshots {
     this.#failing.set(id, { pauseMs, report });
   }
 
-  /** The member is none any more. Of a snapshot on its way to it the transport tells no end. */
+  /**
+   * Call when a member is removed. The transport reports no outcome for a snapshot in flight to it.
+   */
   removed(id: bigint): void {
     this.#sending.delete(id);
     this.#waiting = this.#waiting.filter(({ to }) => to !== id);
@@ -112,10 +118,10 @@ export class OutgoingSnapshots {
   }
 
   /**
-   * Followers that take entries again after a snapshot, or are none of a leader any more, need no
-   * more than the usual ones.
-   * @param options - progress: what raft knows of the followers; neededFrom: the index that the log
-   *   keeps in any case.
+   * Stops retaining extra entries for followers that have caught up after a snapshot, or that raft
+   * no longer tracks.
+   * @param options - progress: raft's progress of each follower; neededFrom: the index from which
+   *   the log is retained anyway.
    */
   releaseLog(options: {
     readonly progress: () => readonly Pick<Progress, "id" | "state" | "match">[];
@@ -132,7 +138,7 @@ export class OutgoingSnapshots {
     }
   }
 
-  /** The log in memory must keep its entries. */
+  /** Whether the in-memory log must not be trimmed. */
   get holdsLog(): boolean {
     if (this.#sending.size > 0) return true;
     if (this.#heldUntilMs.size === 0) return false;
@@ -150,7 +156,10 @@ export class OutgoingSnapshots {
     this.#failing.clear();
   }
 
-  /** One export serves everybody who waits for the same format when it is done. */
+  /**
+   * Runs one export and sends it to all followers that are waiting for that format when it
+   * finishes.
+   */
   #export(): void {
     const { copies, disk, failed, files, timers } = this.#options;
     const isCopy = copies !== null && this.#takesCopies(this.#waiting[0]!);
@@ -179,7 +188,10 @@ export class OutgoingSnapshots {
     );
   }
 
-  /** There is no room for the file, for example: the followers wait, and this member serves on. */
+  /**
+   * Handles a failed export, such as on a full disk. The transfers fail, but this member keeps
+   * serving.
+   */
   #giveUp(error: StorageError): void {
     const waiting = this.#waiting;
     this.#waiting = [];
@@ -197,7 +209,9 @@ export class OutgoingSnapshots {
     return copies !== null && this.#transport.snapshotFormatOf(to) === copies.format;
   }
 
-  /** With a checkpoint of the key index in it, so that the follower need not read every record. */
+  /**
+   * Copies the store with a key index checkpoint, so that the follower need not read every record.
+   */
   async #copy(copies: StoreCopies, signal: AbortSignal): Promise<ExportedDatabase> {
     await this.#options.checkpointed();
     return copyDatabase(this.#options.disk, copies, signal);

@@ -1,15 +1,15 @@
 /**
- * Snapshots of the log: when enough entries have been applied since the last one, and the backend
- * has made its state durable, a `.snap` file and then a snapshot record in the log name that index.
- * What lies before it is not needed to restart any more: segments are released, old files removed.
+ * Takes log snapshots. Once enough entries have been applied since the last one and are durable in
+ * the backend, a `.snap` file and then a WAL snapshot record are written for that index. Earlier
+ * data is no longer needed for recovery, so segments are released and old files removed.
  * docs/spec/apply.md 9; docs/spec/disk-format.md 3.8, 3.9 and 4.
  *
- * The record never names an index that the backend could lose: it is taken from the backend's
- * durable mark, not from what is applied in memory.
+ * The record uses the backend's durable index, not the in-memory applied index, so it never refers
+ * to state that the backend could lose.
  *
- * Entries in memory serve followers that are a little late. A member that is alone has none, so
- * it keeps no applied entry; otherwise the last `snapshotCatchUpEntries` stay, and all of them
- * while a snapshot is on its way to a follower.
+ * In-memory entries serve slightly lagging followers. A single-member cluster keeps no applied
+ * entries. Otherwise the last `snapshotCatchUpEntries` are kept, or all entries while a snapshot is
+ * in flight to a follower.
  */
 
 import { assert, type Clock } from "@kvorum/base";
@@ -19,11 +19,11 @@ import { encodeSnapshotTree, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { Disk } from "../disk/disk.ts";
 
-/** Between two looks for files to remove. */
+/** Interval between checks for files to purge. */
 export const PURGE_INTERVAL_MS = 30_000;
-/** Entries beyond those to keep, as a share of them, before the log in memory is cut. */
+/** Fraction by which the in-memory log may exceed its retained entries before it is trimmed. */
 const TRIM_SHARE = 0.25;
-/** Between two snapshots at least, in milliseconds: each costs a few syncs. */
+/** Minimum interval between snapshots in milliseconds, because each costs several syncs. */
 const MIN_INTERVAL_MS = 1000;
 
 export interface SnapshotsOptions {
@@ -36,13 +36,13 @@ export interface SnapshotsOptions {
     readonly maxSnapshotFiles: number;
   };
   readonly logger: Logger;
-  /** The configuration as of an applied index; null where it changed after that. */
+  /** The configuration as of an applied index; null if it has changed since. */
   readonly confStateAt: (index: number) => raftpb.ConfState | null;
-  /** Nobody else is in the cluster. */
+  /** Whether this is the cluster's only member. */
   readonly isAlone: () => boolean;
-  /** A follower is being sent a snapshot, or catches up behind one. */
+  /** Whether a follower is receiving a snapshot or catching up after one. */
   readonly holdsLog: () => boolean;
-  /** The log has a record to sync. */
+  /** Called when the log has a snapshot record to sync. */
   readonly recorded: () => void;
   readonly guarded: (action: () => void) => void;
   readonly failed: (error: Error) => void;
@@ -52,9 +52,11 @@ export class Snapshots {
   readonly #options: SnapshotsOptions;
   #lastIndex: number;
   #lastMs = Number.NEGATIVE_INFINITY;
-  /** Terms of applied entries that may still be asked for: where each begins, ascending. */
+  /**
+   * First index of each term of applied entries that may still be looked up, in ascending order.
+   */
   readonly #terms: { readonly index: number; readonly term: number }[];
-  /** A snapshot whose record is not durable yet: a sync on its way does not cover it. */
+  /** A snapshot whose record is not durable yet. A sync already in progress does not cover it. */
   #pending: { readonly index: number; syncs: number } | null = null;
   #isSaving = false;
   #hasStopped = false;
@@ -66,12 +68,12 @@ export class Snapshots {
     this.#terms = [{ index, term }];
   }
 
-  /** Entries up to `index` of `term` were applied. */
+  /** Records that entries up to `index` of `term` were applied. */
   applied(index: number, term: number): void {
     if (this.#terms[this.#terms.length - 1]!.term !== term) this.#terms.push({ index, term });
   }
 
-  /** Drops entries in memory that nobody needs; after each applied batch. */
+  /** Drops in-memory entries that are no longer needed. Called after each applied batch. */
   trimMemory(appliedIndex: number): void {
     const { disk, settings, isAlone, holdsLog, confStateAt } = this.#options;
     const keep = isAlone() ? 0 : settings.snapshotCatchUpEntries;
@@ -79,20 +81,20 @@ export class Snapshots {
     if (!isDue || holdsLog()) return;
     const confState = confStateAt(appliedIndex);
     if (confState === null) return;
-    // Raft asks for a snapshot at least as new as what it misses in the log.
+    // Raft needs a snapshot that covers at least the compacted entries.
     disk.log.createSnapshot(appliedIndex, { confState, data: null });
     disk.log.compact(appliedIndex - keep);
   }
 
   /**
-   * The leader's snapshot goes into the log. An own one that is still being saved is older, and its
-   * record must not come behind: a restart begins at the last record.
+   * Call when the leader's snapshot is written to the log. A local snapshot still being saved is
+   * older and must not be recorded after it, because recovery starts at the last record.
    */
   superseded(index: number): void {
     this.#lastIndex = index;
   }
 
-  /** The store was replaced by a snapshot whose record is in the log, durably. */
+  /** Call after the store was replaced by a snapshot whose record is durable in the log. */
   installed({ index, term }: { index: number; term: number }): void {
     this.#lastIndex = index;
     this.#terms.splice(0, this.#terms.length, { index, term });
@@ -141,12 +143,12 @@ export class Snapshots {
     });
   }
 
-  /** Nothing is recorded after this. */
+  /** Prevents any further snapshot records. */
   stop(): void {
     this.#hasStopped = true;
   }
 
-  /** The file is durable: now the log may name it. */
+  /** Writes the snapshot record to the log. The snapshot file must already be durable. */
   #record(snapshot: { index: number; term: number; confState: raftpb.ConfState }): void {
     const { disk, logger, recorded } = this.#options;
     const { index, confState } = snapshot;
@@ -160,7 +162,9 @@ export class Snapshots {
     logger.info("saved snapshot to disk", { "snapshot-index": index });
   }
 
-  /** The log was synced. Segments before a snapshot are free to go once its record is durable. */
+  /**
+   * Call after each log sync. Releases the segments before a snapshot once its record is durable.
+   */
   afterSync(): void {
     const pending = this.#pending;
     if (pending === null || --pending.syncs > 0) return;

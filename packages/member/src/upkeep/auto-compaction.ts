@@ -1,12 +1,14 @@
 /**
- * Compaction without being asked, by the member that leads.
+ * Automatic compaction, run by the leader. Configured by the server flags `--auto-compaction-mode`
+ * and `--auto-compaction-retention`.
  *
- * "periodic" keeps the history of a time window: the revision is sampled ten times per interval,
- * and once per interval (the window, but at most an hour) the store is compacted at the sample
- * that is one window old. Every member takes samples, so that a new leader can go on at once; one
- * that is behind samples too low a revision, which only keeps more. A compaction that did not come
- * through is asked for again with the next sample. "revision" keeps a number of revisions and looks every five minutes.
- * Server flags, `--auto-compaction-mode` and `--auto-compaction-retention`.
+ * "periodic" retains a time window of history. The revision is sampled ten times per interval (the
+ * window, but at most an hour), and once per interval the store is compacted at the sample that is
+ * one window old. Every member takes samples, so that a new leader can continue immediately. A
+ * lagging member samples a lower revision, which only retains more. A failed compaction is retried
+ * at the next sample.
+ *
+ * "revision" retains a fixed number of revisions and checks every five minutes.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -21,10 +23,10 @@ export interface AutoCompactionOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly isLeader: () => boolean;
-  /** Of the own store. */
+  /** The local store's current revision. */
   readonly revision: () => number;
   readonly compactRevision: () => number;
-  /** Asks for a compaction; what becomes of it is the next round's business. */
+  /** Requests a compaction without waiting. The next round checks the outcome. */
   readonly compact: (revision: number) => void;
 }
 

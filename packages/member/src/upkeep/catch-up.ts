@@ -1,13 +1,13 @@
 /**
- * Drives the watch hub's catch-up: watchers that start in the past, and those whose stream was
- * full. Runs slice after slice while there is history to read, every RETRY_MS while only full
- * streams are left, and not at all otherwise.
+ * Drives the watch hub's catch-up for watchers that start at a past revision or whose stream was
+ * full. Runs continuously in slices while there is history to read, every RETRY_MS while only full
+ * streams remain, and is idle otherwise.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import type { WatchHub } from "@kvorum/store";
 
-/** Until a full stream is tried again without having said that it drained. */
+/** Delay before retrying a full stream that has not signaled a drain. */
 const RETRY_MS = 10;
 
 export class CatchUp {

@@ -1,6 +1,6 @@
 /**
- * Runs the background deletion of compactions in batches with a pause after each, so that a large
- * one stretches over time instead of standing in the way. A batch takes several turns of the event loop.
+ * Deletes compacted revisions in the background, in batches with a delay between them, so that a
+ * large compaction does not block requests. A batch spans several event-loop iterations.
  * docs/spec/api.md 3.8.
  */
 
@@ -17,7 +17,7 @@ export interface CompactionJobsOptions {
   readonly settings: Pick<MemberSettings, "compactionSleepIntervalMs" | "compactionBatchLimit">;
   readonly guarded: (action: () => void) => void;
   readonly logger: Logger;
-  /** Ends the backend's batch. */
+  /** Commits the backend's batch. */
   readonly commit: () => void;
 }
 
@@ -32,7 +32,9 @@ export class CompactionJobs {
     this.#options = options;
   }
 
-  /** A compaction was applied, or is left from before the start, or came with another store. */
+  /**
+   * Call when a compaction is applied, and at startup or after a store replacement to resume one.
+   */
   wake(): void {
     const { store, timers, clock, settings, guarded } = this.#options;
     this.#tellWaiting();
@@ -44,7 +46,7 @@ export class CompactionJobs {
     });
   }
 
-  /** Calls back once the deletion up to `revision` is done; at once if it is. */
+  /** Calls `done` once deletion up to `revision` has finished; synchronously if it already has. */
   whenDone(revision: number, done: () => void): void {
     if (this.#options.store.finishedCompactRevision >= revision) done();
     else this.#waiting.push({ revision, done });
@@ -56,7 +58,7 @@ export class CompactionJobs {
     this.#waiting = [];
   }
 
-  /** @param revisions - what is left of the batch */
+  /** @param revisions - the number of revisions left in the batch */
   #slice(revisions: number): void {
     const { store, clock, commit, guarded, logger, timers } = this.#options;
     const before = store.finishedCompactRevision;

@@ -1,17 +1,16 @@
 /**
- * Keeps the key index in the backend fresh enough that a start stays fast: whole at a stop in good
- * order, and now and then while many revisions come in. A start reads the last checkpoint and the
- * revisions behind it.
+ * Checkpoints the key index to the backend to keep startup fast: on graceful shutdown, and
+ * occasionally under heavy writes. Startup reads the last checkpoint and the revisions after it.
  *
- * A checkpoint writes the whole index, so a new one has to be worth it: it waits for at least as
- * many new revisions as it would write keys, twice over.
+ * A checkpoint writes the whole index, so a new one waits until there are at least twice as many
+ * new revisions as keys.
  */
 
 import { RequestError } from "@kvorum/proto";
 import type { Store } from "@kvorum/store";
 import type { SlicedJobs } from "./sliced-jobs.ts";
 
-/** A start reads about a million revisions a second. */
+/** Startup reads about a million revisions per second. */
 const MIN_NEW_REVISIONS = 1_000_000;
 
 export class IndexCheckpoints {
@@ -30,14 +29,17 @@ export class IndexCheckpoints {
     this.#failed = options.failed;
   }
 
-  /** Resolves when the last checkpoint is as fresh as can be had without waiting for long. */
+  /**
+   * Writes a checkpoint and resolves when it finishes. Resolves immediately if one is current or in
+   * progress.
+   */
   refresh(): Promise<void> {
     const store = this.#store;
     if (this.#isRunning || store.checkpointRevision === store.revision) return Promise.resolve();
     return new Promise((resolve) => this.#run(resolve));
   }
 
-  /** Starts one if it is due. Cheap; called after each batch of the backend. */
+  /** Starts a checkpoint if one is due. Cheap; called after each backend batch. */
   check(): void {
     const store = this.#store;
     const newRevisions = store.revision - store.checkpointRevision;
@@ -55,8 +57,8 @@ export class IndexCheckpoints {
       },
       (error) => {
         this.#isRunning = false;
-        // The end of all jobs comes as an error too: at the stop, which writes a checkpoint of its
-        // own, and when a snapshot replaces the store.
+        // Jobs are also aborted with an error on shutdown, which writes its own checkpoint, and
+        // when a snapshot replaces the store.
         if (!(error instanceof RequestError)) this.#failed(error);
         ended();
       },

@@ -1,6 +1,6 @@
 /**
- * Deletes the records of large trees of the v2 keyspace behind the entry that removed them, in slices
- * with a pause after each.
+ * Deletes the records of large v2 subtrees in the background after the entry that removed them is
+ * applied, in slices with a delay between them.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -11,7 +11,7 @@ export interface KeyspaceCleaningOptions {
   readonly keyspace: Pick<Keyspace, "hasLeftovers" | "deleteLeftovers">;
   readonly timers: Timers;
   readonly guarded: (action: () => void) => void;
-  /** Ends the backend's batch. */
+  /** Commits the backend's batch. */
   readonly commit: () => void;
 }
 
@@ -24,7 +24,7 @@ export class KeyspaceCleaning {
     this.#options = options;
   }
 
-  /** Entries were applied. */
+  /** Call after entries were applied. Schedules deletion if any records are left over. */
   wake(): void {
     const { keyspace, timers, guarded, commit } = this.#options;
     if (this.#isStopped || this.#timer !== null || !keyspace.hasLeftovers) return;

@@ -1,7 +1,6 @@
 /**
- * What keeps the state of a member in shape beside its requests: batches of the backend, snapshots
- * of the log, checkpoints of the key index, the deletions of compactions, compactions without being
- * asked, and watchers that catch up.
+ * A member's background maintenance: backend commits, log snapshots, key index checkpoints,
+ * deletion of compacted revisions, auto-compaction, and watcher catch-up.
  */
 
 import type { TimerHandle } from "@kvorum/base";
@@ -28,9 +27,9 @@ export interface UpkeepOptions {
   readonly world: Pick<MemberWorld, "clock" | "timers" | "logger" | "metrics">;
   readonly checkpoints: IndexCheckpoints;
   readonly leadership: Leading;
-  /** Where compactions are asked for; what becomes of one is the next round's business. */
+  /** Proposes auto-compactions without waiting. The next round checks the outcome. */
   readonly proposer: Pick<Proposer, "proposeQuietly">;
-  /** Its log keeps entries for followers behind a snapshot. */
+  /** Reports whether log entries must be retained for followers catching up after a snapshot. */
   readonly outgoing: Pick<OutgoingSnapshots, "holdsLog">;
   readonly loop: Pick<EffectLoop, "schedule">;
   readonly failure: Failure;
@@ -47,7 +46,7 @@ export class Upkeep {
   readonly #autoCompaction: AutoCompaction | null;
   #purgeTimer: TimerHandle | null = null;
   #observedCommits = 0;
-  /** Where raft's configuration last changed. */
+  /** Index of the last change to raft's configuration. */
   #confIndex: number;
 
   constructor(options: UpkeepOptions) {
@@ -122,7 +121,7 @@ export class Upkeep {
     this.#armPurge();
   }
 
-  /** Ends all but the batches, which go on until `stopCommits`: what is being applied needs them. */
+  /** Stops everything except backend commits, which apply still needs until `stopCommits`. */
   stop(): void {
     this.#purgeTimer?.cancel();
     this.#autoCompaction?.stop();
@@ -140,7 +139,9 @@ export class Upkeep {
     this.#confIndex = index;
   }
 
-  /** The loop has applied entries, and raft knows of those up to `settledIndex`. */
+  /**
+   * Call after an apply batch. Entries up to `settledIndex` have been reported to raft as applied.
+   */
   batchApplied(settledIndex: number): void {
     this.snapshots.trimMemory(settledIndex);
     this.commits.touch();
@@ -148,7 +149,7 @@ export class Upkeep {
     if (this.#options.disk.store.watchHub.slowWatchersCount > 0) this.catchUp.wake();
   }
 
-  /** The leader's snapshot took the place of everything that was known. */
+  /** Call after the leader's snapshot has replaced all local state. */
   storeReplaced(snapshot: { readonly index: number; readonly term: number }): void {
     this.#confIndex = snapshot.index;
     this.snapshots.installed(snapshot);
@@ -164,7 +165,7 @@ export class Upkeep {
     });
   }
 
-  /** The last commit of the backend, once each. */
+  /** Records the duration of the backend's latest commit, once per commit. */
   #observeCommits(): void {
     const { disk, world } = this.#options;
     const { commitsCount, lastCommitMs } = disk.backend;

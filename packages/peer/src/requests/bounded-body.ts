@@ -1,13 +1,13 @@
-/** Bodies of requests and answers, read whole and never beyond a bound. */
+/** Reads a whole request or response body, up to a size limit. */
 
 import type { Readable } from "node:stream";
 
 export interface BodyReceiver {
-  /** Everything has arrived. */
+  /** Called when the whole body has arrived. */
   complete(body: Uint8Array): void;
-  /** More arrived than allowed; the rest is not read. */
+  /** Called if the body exceeds the limit; the rest is not read. */
   tooLong(): void;
-  /** It broke off. */
+  /** Called if the stream fails or closes early. */
   broken(error: Error): void;
 }
 

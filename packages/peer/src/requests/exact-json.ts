@@ -16,14 +16,14 @@ export function parseExactJson(text: string): unknown {
   });
 }
 
-/** An unsigned 64-bit integer from its decimal digits, or null. */
+/** Parses decimal digits as an unsigned 64-bit integer; returns null if invalid. */
 export function parseUint64(digits: string): bigint | null {
   if (!/^[0-9]{1,20}$/.test(digits)) return null;
   const value = BigInt(digits);
   return value < 1n << 64n ? value : null;
 }
 
-/** A string as Go's encoder writes it, quotes included: its HTML escapes come on top. */
+/** Quotes a string as Go's JSON encoder does, including its HTML escaping. */
 export function goJsonString(text: string): string {
   return JSON.stringify(text).replace(
     /[<>&\u2028\u2029]/g,

@@ -1,9 +1,9 @@
 /**
- * The asking side: PeerRequests over HTTP, to Go members of 3.4 to 3.7 and to our own.
+ * The PeerRequests client over HTTP, for Go etcd 3.4 to 3.7 and Kvorum members. See
  * docs/spec/peer-protocol.md 8.
  *
- * The URLs of a member are asked one after the other until one gives a usable answer or a verdict;
- * the timeout is for all of them together. Nothing is tried again later: that is the caller's.
+ * A member's URLs are tried in order until one returns a usable response or a definitive error. The
+ * timeout covers all of them. Any later retry is up to the caller.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -35,11 +35,14 @@ import {
 
 export interface HttpPeerRequestsOptions {
   readonly timers: Timers;
-  /** Sent with hash requests, so that a member of another cluster refuses; null: not known yet. */
+  /**
+   * Sent with hash requests so that a member of another cluster rejects them; null if not known
+   * yet.
+   */
   readonly clusterId: () => bigint | null;
-  /** For https URLs; null: node's defaults. */
+  /** TLS options for https URLs; null uses the Node.js defaults. */
   readonly tls: TlsForConnection | null;
-  /** Where host names lead; node's own look-up unless given. */
+  /** Resolves host names. Defaults to the Node.js lookup. */
   readonly names?: AddressBook;
 }
 
@@ -49,7 +52,7 @@ const protobuf = { "Content-Type": "application/protobuf" };
 export class HttpPeerRequests implements PeerRequests {
   readonly #options: HttpPeerRequestsOptions;
   readonly #connections: PeerConnections;
-  /** One for each request that is not answered. */
+  /** One controller per in-flight request. */
   readonly #open = new Set<AbortController>();
   #isClosed = false;
 
@@ -146,7 +149,9 @@ export class HttpPeerRequests implements PeerRequests {
     this.#connections.close();
   }
 
-  /** @param read - null for a body that is no answer; may throw DecodeError. */
+  /**
+   * @param read - parses the response; returns null for an invalid body and may throw DecodeError.
+   */
   async #ask<T>(
     urls: readonly string[],
     request: PeerRequest,
@@ -187,10 +192,12 @@ function post(path: string, body: Uint8Array): PeerRequest {
   return { method: "POST", path, headers: protobuf, body, isIdempotent: true };
 }
 
-/** Of a refusal's text, what a message repeats. */
+/** How much of an error response's body is quoted in the error message. */
 const SHOWN_CHARS = 200;
 
-/** @throws RequestError for a verdict, PeerRequestError for anything else that is no answer. */
+/**
+ * @throws RequestError for a definitive error, PeerRequestError for any other unusable response.
+ */
 function readAnswer<T>(
   answer: HttpResponse,
   what: string,
@@ -260,7 +267,7 @@ function isInteger(value: unknown): value is number {
   return Number.isSafeInteger(value);
 }
 
-/** For answers without ids; doubles are exact enough for their counters. */
+/** Parses a response that has no IDs; doubles are precise enough for its counters. */
 function readObject(body: Uint8Array): Readonly<Record<string, unknown>> | null {
   try {
     const value: unknown = JSON.parse(bytesToUtf8(body));

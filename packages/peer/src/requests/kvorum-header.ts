@@ -1,7 +1,8 @@
 /**
- * A header in the answer to /version: this member is no Go member, whatever version it shows, and
- * reads log entries of every release. Not in the body, which is etcd's to the byte.
+ * A /version response header indicating that the member is not Go etcd, whatever version it
+ * reports, and reads log entries of every release. It is a header because the body matches etcd's
+ * byte for byte.
  */
 export const KVORUM_HEADER = "X-Kvorum";
-/** Its value, from the release on whose members apply requests of the v2 API; 1 before. */
+/** The header's value in releases that apply v2 API requests. Earlier releases send 1. */
 export const APPLIES_V2 = 2;

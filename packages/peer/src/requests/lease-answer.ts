@@ -1,6 +1,6 @@
 /**
- * The answer about a lease between members: a LeaseInternalResponse. Its keys may be many and are
- * neither taken apart nor put together here.
+ * Encodes and decodes the LeaseInternalResponse sent between members. A lease may have many keys,
+ * so they are passed through in encoded form.
  */
 
 import { concatBytes } from "@kvorum/base";
@@ -12,7 +12,7 @@ const RESPONSE = 0x0a;
 /** Tag of `LeaseTimeToLiveResponse.keys`. */
 const KEYS = 0x2a;
 
-/** What comes in front of the keys. */
+/** Encodes the part of the response that precedes the keys. */
 export function encodeLeaseHead({ id, ttl, grantedTtl, packedKeys }: PeerLease): Uint8Array {
   const fields = etcdserverpb.encodeLeaseTimeToLiveResponse({
     header: {},
@@ -27,7 +27,11 @@ export function encodeLeaseHead({ id, ttl, grantedTtl, packedKeys }: PeerLease):
   return concatBytes([prefix.finish(), fields]);
 }
 
-/** Null where no lease is in it. @throws DecodeError */
+/**
+ * Decodes the response. Returns null if it contains no lease.
+ *
+ * @throws DecodeError
+ */
 export function decodeLease(body: Uint8Array): PeerLease | null {
   const outer = new Reader(body);
   while (outer.position < body.length) {
@@ -38,7 +42,7 @@ export function decodeLease(body: Uint8Array): PeerLease | null {
   return null;
 }
 
-/** Members write the fields in order, so the keys are the rest. */
+/** Members write fields in order, so everything from the first key onward is keys. */
 function decodeResponse(bytes: Uint8Array): PeerLease {
   const reader = new Reader(bytes);
   let keysStart = bytes.length;

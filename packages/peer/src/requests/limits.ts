@@ -1,19 +1,19 @@
-/** Bounds of what members ask of each other; the streams and snapshots have their own. */
+/** Limits for non-Raft requests between members. Streams and snapshots have separate limits. */
 
-/** Body of a lease request, bytes, as in etcd 3.7; a larger one is answered with 413. */
+/** Maximum body size of a lease request in bytes, as in etcd 3.7. Larger requests get 413. */
 export const MAX_LEASE_REQUEST_BYTES: number = 64 * 1024;
 
-/** Body of a hash request, bytes: `{"revision":N}`. A larger one is answered with 413. */
+/** Maximum body size in bytes of a hash request (`{"revision":N}`). Larger requests get 413. */
 export const MAX_HASH_REQUEST_BYTES = 4096;
 
 /**
- * Body of an answer, bytes. The longest are the keys of a lease. A longer one fails the request:
- * what another member sends must not fill this one's memory.
+ * Maximum response body size in bytes. The largest responses list a lease's keys. Exceeding the
+ * limit fails the request, so that a peer cannot exhaust this member's memory.
  */
 export const MAX_ANSWER_BYTES: number = 64 * 1024 * 1024;
 
-/** Connections to one address; more requests at a time than that wait for a free one. */
+/** Maximum connections per address. Additional concurrent requests wait for a free connection. */
 export const MAX_CONNECTIONS_PER_ADDRESS = 16;
 
-/** Kept open while nobody asks: polls every few seconds find them again. */
+/** Maximum idle connections per address, kept for reuse by polls that run every few seconds. */
 export const MAX_IDLE_CONNECTIONS_PER_ADDRESS = 4;

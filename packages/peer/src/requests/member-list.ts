@@ -1,22 +1,22 @@
 /**
- * The membership as members tell it to each other: a JSON array in order of the ids.
+ * The member list exchanged between peers: a JSON array sorted by ID. See
  * docs/spec/peer-protocol.md 8.1.
  *
  *   [{ "id", "peerURLs", "isLearner", "name", "clientURLs" }, ...] and a line feed
  *
- * in this order; the last three are left out where false or empty.
+ * Fields appear in this order. The last three are omitted if false or empty.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
 import { goJsonString, parseExactJson } from "./exact-json.ts";
 
-/** The bytes that a Go member would write. */
+/** Encodes the list byte for byte as a Go member would. */
 export function encodeMemberList(members: readonly etcdserverpb.Member[]): string {
   const sorted = [...members].sort((a, b) => (a.ID < b.ID ? -1 : a.ID > b.ID ? 1 : 0));
   return `[${sorted.map(encodeListed).join(",")}]\n`;
 }
 
-/** Null where the text is no membership. */
+/** Returns null if the text is not a valid member list. */
 export function decodeMemberList(text: string): readonly etcdserverpb.Member[] | null {
   let parsed: unknown;
   try {

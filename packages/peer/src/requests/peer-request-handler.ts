@@ -1,13 +1,13 @@
 /**
- * The answering side: what other members ask of this one over HTTP. docs/spec/peer-protocol.md 8.
+ * Serves HTTP requests from other members. See docs/spec/peer-protocol.md 8.
  *
- *   GET  /members               the membership
- *   POST /members/promote/{id}  makes a voter of a learner; the id in decimal
+ *   GET  /members               the member list
+ *   POST /members/promote/{id}  promotes a learner to a voter; the ID is decimal
  *   GET  /members/hashkv        a hash of the keys; the request has a body
  *   GET  /version, /downgrade/enabled
  *   POST /leases, /leases/internal
  *
- * Statuses and texts are etcd's. Raft's own paths and everything else belong to others.
+ * Statuses and error messages match etcd's. Raft paths and all other paths are handled elsewhere.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -32,7 +32,10 @@ import {
 export interface PeerRequestHandlerOptions {
   readonly services: PeerServices;
   readonly clusterId: bigint;
-  /** A service failed with something that is no RequestError: a bug. The asker gets a 500. */
+  /**
+   * Called if a service fails with anything other than a RequestError, which is a bug. The peer
+   * gets a 500.
+   */
   readonly onFailure: (path: string, error: unknown) => void;
 }
 
@@ -49,7 +52,10 @@ export class PeerRequestHandler {
     this.#clusterIdText = options.clusterId.toString(16);
   }
 
-  /** Answers, now or later, and returns true; false for a path that is not among the above. */
+  /**
+   * Handles the request, possibly asynchronously, and returns true. Returns false for a path that
+   * it does not serve.
+   */
   handle(request: IncomingMessage, response: ServerResponse): boolean {
     const exchange: Exchange = { request, response };
     const url = request.url ?? "";
@@ -211,13 +217,13 @@ export class PeerRequestHandler {
     readBoundedBody(request, maxBytes, {
       complete: read,
       tooLong: () => {
-        // What is left of the body is never read, so the connection can carry nothing more.
+        // The rest of the body is never read, so the connection cannot be reused.
         response.setHeader("Connection", "close");
         response.once("finish", () => request.destroy());
         refuse(response, 413, "http: request body too large");
       },
       broken: () => {
-        // There is nobody left to answer.
+        // The peer has disconnected, so there is no response to send.
         response.destroy();
       },
     });
@@ -240,7 +246,7 @@ export class PeerRequestHandler {
   }
 }
 
-/** Whether the method is right; if not, says so. */
+/** Returns whether the request uses `method`, and responds with 405 if not. */
 function allows({ request, response }: Exchange, method: "GET" | "POST"): boolean {
   if (request.method === method) return true;
   response.setHeader("Allow", method);
@@ -248,7 +254,7 @@ function allows({ request, response }: Exchange, method: "GET" | "POST"): boolea
   return false;
 }
 
-/** The lease paths do not say which method they allow. */
+/** Like `allows`, but the lease paths send no Allow header. */
 function allowsPost({ request, response }: Exchange): boolean {
   if (request.method === "POST") return true;
   refuse(response, 405, "Method Not Allowed");
@@ -266,7 +272,7 @@ function respond(
   response.end(bytes);
 }
 
-/** A plain text as Go's http.Error writes it. */
+/** Sends a plain-text error in the format of Go's http.Error. */
 function refuse(response: ServerResponse, status: number, text: string): void {
   response.setHeader("X-Content-Type-Options", "nosniff");
   respond(response, status, "text/plain; charset=utf-8", `${text}\n`);
@@ -286,7 +292,7 @@ function refuseBy(
   refuse(response, verdict?.status ?? otherStatus, verdict?.text ?? error.message);
 }
 
-/** Null for bytes that are no such message. */
+/** Runs `decode`, and returns null if the bytes are not a valid message. */
 function decoded<T>(decode: () => T): T | null {
   try {
     return decode();
@@ -296,7 +302,10 @@ function decoded<T>(decode: () => T): T | null {
   }
 }
 
-/** The revision of `{"revision":N}`, 0 where it is left out; null for anything else. */
+/**
+ * Parses the revision from `{"revision":N}`. Returns 0 if it is omitted, or null if the body is
+ * invalid.
+ */
 function readRevision(body: Uint8Array): number | null {
   let value: unknown;
   try {

@@ -1,6 +1,7 @@
 /**
- * How a member says no: the status and text of each refusal that the asking side must be able to
- * tell from an accident. Both directions read these tables. docs/spec/peer-protocol.md 8.4 to 8.6.
+ * The HTTP status and message of each definitive error that the requesting member must distinguish
+ * from an incidental failure. Both client and server use these tables. See
+ * docs/spec/peer-protocol.md 8.4 to 8.6.
  */
 
 import { type ErrorCode, RequestError } from "@kvorum/proto";
@@ -9,7 +10,7 @@ export interface Verdict {
   readonly code: ErrorCode;
   readonly status: number;
   readonly text: string;
-  /** The status alone decides, whatever the text: releases differ in some texts. */
+  /** Whether to match on the status alone, because some messages differ between releases. */
   readonly byStatus: boolean;
 }
 
@@ -66,7 +67,7 @@ export const renewVerdicts: VerdictTable = [
   { code: "NotPrimaryLessor", status: 400, text: "not a primary lessor", byStatus: false },
 ];
 
-/** The only difference: leadership is lost while the lease is looked up. */
+/** Differs from `renewVerdicts` only if leadership is lost during the lease lookup. */
 export const timeToLiveVerdicts: VerdictTable = [
   leaseNotFound,
   applyIsLate,
@@ -74,12 +75,12 @@ export const timeToLiveVerdicts: VerdictTable = [
   { code: "LeaderChanged", status: 500, text: "not a primary lessor", byStatus: false },
 ];
 
-/** The answer for an error of a service; undefined where the table has none. */
+/** Returns the response for a service error, or undefined if the table has none. */
 export function verdictOf(table: VerdictTable, error: RequestError): Verdict | undefined {
   return table.find(({ code }) => code === error.code);
 }
 
-/** The error that an answer stands for; null where it is none of the table's. */
+/** Returns the error that a response represents, or null if it is not in the table. */
 export function errorOf(
   table: VerdictTable,
   answer: { readonly status: number; readonly text: string },

@@ -1,16 +1,17 @@
 /**
- * Frames of the msgapp stream, etcd's "msgappv2". docs/spec/peer-protocol.md 6.
+ * Frames of the msgapp stream, etcd's "msgappv2". See docs/spec/peer-protocol.md 6.
  *
- * | type byte | then |
- * |---|---|
- * | 0x00 | nothing: link heartbeat |
- * | 0x01 | u64 count n; n times: u64 size, raftpb.Entry; u64 commit |
- * | 0x02 | u64 size, raftpb.Message of type MsgApp |
- * | 0x03 | u64 commit: as 0x01 without entries, but only a rejection is answered |
+ *   | type byte | followed by |
+ *   |---|---|
+ *   | 0x00 | nothing: link heartbeat |
+ *   | 0x01 | u64 count n; n times: u64 size, raftpb.Entry; u64 commit |
+ *   | 0x02 | u64 size, raftpb.Message of type MsgApp |
+ *   | 0x03 | u64 commit: like 0x01 without entries, but the peer responds only to reject |
  *
- * All u64 are big endian; no checksum. Both ends keep a term and an index, from 0 for each
- * connection. A message that continues from them travels as 0x01, without what both ends know. Only
- * who asked for it gets 0x03, which Go members do not know.
+ * All u64 values are big endian, and there is no checksum. Both sides track a term and an index,
+ * starting at 0 for each connection. A message that continues from them is sent as 0x01, omitting
+ * the fields that both sides know. Go members do not support 0x03, so it is sent only to peers that
+ * request it.
  */
 
 import { raftpb } from "@kvorum/proto";
@@ -25,7 +26,7 @@ const ENTRIES = 0x01;
 const MESSAGE = 0x02;
 const COMMIT = 0x03;
 const NUMBER_BYTES = 8;
-/** What an entry costs in memory beyond its bytes: empty ones must not be free. */
+/** Memory overhead charged per entry, so that empty entries count toward the size limit. */
 const ENTRY_OVERHEAD_BYTES = 64;
 
 export class AppendEncoder implements FrameEncoder {
@@ -33,7 +34,7 @@ export class AppendEncoder implements FrameEncoder {
   #index = 0;
   readonly #takesCommits: boolean;
 
-  /** @param takesCommits - the peer reads frames that tell a commit index alone */
+  /** @param takesCommits - whether the peer accepts frames that carry only a commit index */
   constructor(takesCommits: boolean) {
     this.#takesCommits = takesCommits;
   }
@@ -96,7 +97,7 @@ export class AppendDecoder implements FrameDecoder {
   #term = 0;
   #index = 0;
   #awaited: Awaited = "type";
-  /** Of the piece that comes next. */
+  /** The length of the next field to read. */
   #pieceBytes = 0;
   #entries: raftpb.Entry[] = [];
   #entriesMissing = 0;

@@ -1,8 +1,9 @@
 /**
- * One outgoing connection to a peer: dialled within a deadline, its answers read, closed once.
+ * An outgoing connection to a peer. It dials with a timeout, parses responses and closes once.
  *
- * The owner gets `opened`, then heads, bodies and ends of answers, and in the end exactly one
- * `closed` with the reason, unless it closed the connection itself: then nothing more.
+ * The owner receives `opened`, then the headers, body and end of each response, and finally exactly
+ * one `closed` with the reason. If the owner closes the connection itself, it receives no further
+ * callbacks.
  */
 
 import { connect as connectTcp, type Socket } from "node:net";
@@ -15,14 +16,14 @@ import type { PeerUrl } from "./url-rotation.ts";
 
 export interface ConnectionOwner extends AnswerSink {
   opened(): void;
-  /** All of one socket chunk was handed on. */
+  /** Called after a whole socket chunk has been delivered. */
   chunkRead(): void;
   closed(reason: string): void;
 }
 
 export class ClientConnection {
   readonly url: PeerUrl;
-  /** When the last byte came. */
+  /** When the last byte was received. */
   lastReadMs: number;
   readonly #context: TransportContext;
   readonly #owner: ConnectionOwner;
@@ -32,7 +33,7 @@ export class ClientConnection {
   #isOpened = false;
   #isClosed = false;
 
-  /** Dials; the first call to the owner comes later than the constructor's return. */
+  /** Starts dialing. The owner is never called before the constructor returns. */
   constructor(context: TransportContext, url: PeerUrl, owner: ConnectionOwner) {
     this.#context = context;
     this.url = url;
@@ -43,7 +44,7 @@ export class ClientConnection {
     try {
       socket = this.#dial();
     } catch (error) {
-      // Certificates that cannot be read, say: as any other failure to connect.
+      // Treat errors such as unreadable certificates like any other connection failure.
       context.timers.soon(() => this.#lost(reasonOf(error)));
       return;
     }
@@ -60,7 +61,7 @@ export class ClientConnection {
     );
   }
 
-  /** For writing, once opened. */
+  /** The socket, for writing once the connection is open. */
   get socket(): Socket {
     return this.#socket!;
   }
@@ -69,12 +70,12 @@ export class ClientConnection {
     return this.#isClosed;
   }
 
-  /** No byte of an answer has come since the last one ended. */
+  /** Whether no response is partially received. */
   get isIdle(): boolean {
     return this.#reader.isIdle;
   }
 
-  /** The owner is done with it; it hears nothing more. */
+  /** Closes the connection without any further callbacks to the owner. */
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -83,7 +84,7 @@ export class ClientConnection {
     this.#socket?.destroy();
   }
 
-  /** Closes with a reason that the owner hears. */
+  /** Closes the connection and reports `reason` to the owner. */
   fail(reason: string): void {
     this.#lost(reason);
   }
@@ -92,7 +93,7 @@ export class ClientConnection {
     const { target, isTls } = this.url;
     const { localAddress } = this.#context;
     const onread = chunksTo((chunk) => this.#received(chunk));
-    // One address for each connection: the next one goes to the next.
+    // Each connection tries one address; the next connection tries the next.
     const way =
       "socketPath" in target
         ? { path: target.socketPath, onread }
@@ -109,7 +110,7 @@ export class ClientConnection {
     return connectTls(way, this.#context.tls(), onOpened);
   }
 
-  /** How long the next step towards an open connection may take. */
+  /** Sets the timeout for the next step of connection setup. */
   #limit(delayMs: number, reason: string): void {
     if (this.#isClosed) return;
     this.#dialTimer?.cancel();
@@ -136,7 +137,7 @@ export class ClientConnection {
     } catch (error) {
       failure = reasonOf(error);
     }
-    // What came before the bad bytes still counts.
+    // Data that preceded the malformed bytes is still valid.
     this.#owner.chunkRead();
     if (failure !== null) this.#lost(failure);
   }
@@ -158,7 +159,7 @@ export class ClientConnection {
 
 export function reasonOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  // Node's AggregateError of several addresses has an empty message of its own.
+  // Node's AggregateError for multiple addresses has an empty message.
   if (error instanceof AggregateError && error.message === "") {
     return error.errors.map(reasonOf).join("; ");
   }

@@ -1,15 +1,15 @@
 /**
- * Cuts pieces of announced length out of chunks that are cut anywhere.
+ * Reads fields of known length from a stream of arbitrarily split chunks.
  *
- * A piece inside one chunk is a view of it. A piece across chunks is gathered in memory of its own,
- * which grows with the bytes that came, not with the length that was announced. A view keeps its
- * chunk alive; chunks come from a socket and hold at most 64 KiB, most of it entries that raft's log
- * keeps for about equally long.
+ * A field within one chunk is returned as a view of it. A field that spans chunks is copied into a
+ * separate buffer, which grows with the bytes received rather than the declared length. A view
+ * retains its chunk. That is acceptable because socket chunks hold at most 64 KiB, mostly entries
+ * that the Raft log retains for about as long.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
 
-/** Bytes of a stream that are not the frames they should be. */
+/** Thrown if a stream contains malformed frames. */
 export class FrameError extends Error {
   override readonly name = "FrameError";
 }
@@ -23,13 +23,16 @@ export class FrameCursor {
   #gathered: Uint8Array | null = null;
   #gatheredBytes = 0;
 
-  /** Everything of the chunk before must have been taken. */
+  /** Supplies the next chunk. The previous one must have been fully consumed. */
   feed(chunk: Uint8Array): void {
     this.#chunk = chunk;
     this.#position = 0;
   }
 
-  /** The next piece, or null until more chunks came: then ask again with the same length. */
+  /**
+   * Returns the next `length` bytes, or null if more input is needed. After null, call again with
+   * the same length.
+   */
   take(length: number): Uint8Array | null {
     const chunk = this.#chunk;
     if (chunk === null) return null;
@@ -58,21 +61,24 @@ export class FrameCursor {
     return gathered;
   }
 
-  /** The next byte, or -1 until a chunk came. Never inside a piece. */
+  /**
+   * Returns the next byte, or -1 if more input is needed. Must not be called during a partial
+   * take().
+   */
   takeByte(): number {
     const chunk = this.#chunk;
     if (chunk === null || this.#position >= chunk.length) return -1;
     return chunk[this.#position++]!;
   }
 
-  /** Everything of the chunk that was not taken. Never inside a piece. */
+  /** Returns the unconsumed rest of the chunk. Must not be called during a partial take(). */
   takeRest(): Uint8Array {
     const chunk = this.#chunk;
     this.#chunk = null;
     return chunk === null ? EMPTY_BYTES : chunk.subarray(this.#position);
   }
 
-  /** Memory for what was gathered and `count` more, never beyond `length`. */
+  /** Returns a buffer that fits the gathered bytes plus `count` more, capped at `length`. */
   #room(length: number, count: number): Uint8Array {
     const held = this.#gatheredBytes;
     const gathered = this.#gathered;
@@ -87,9 +93,9 @@ export class FrameCursor {
 }
 
 /**
- * The number in eight bytes, most significant first.
+ * Decodes a big-endian 64-bit integer.
  *
- * @throws FrameError beyond 2^53.
+ * @throws FrameError if it is beyond 2^53.
  */
 export function uint64Of(bytes: Uint8Array): number {
   const high = bytes[0]! * 0x100_0000 + ((bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!);

@@ -1,28 +1,28 @@
 /**
- * Reads HTTP/1.1 answers off a connection, cut anywhere: heads, and bodies that are chunked, of a
- * given length, or last until the connection ends. RFC 9112, sections 2 to 7.
+ * An incremental HTTP/1.1 response parser. It handles headers and bodies that are chunked, of fixed
+ * length, or delimited by connection close. See RFC 9112, sections 2 to 7.
  *
- * Ours rather than Node's because the streams' bodies pass here: each socket chunk is handed on in
- * views, without a stream object in between. Heads and chunk lines are bounded. Trailers and chunk
- * extensions are skipped, informational answers (1xx) too.
+ * It replaces Node's parser because Raft stream bodies pass through it: each socket chunk is
+ * delivered as views, with no intermediate stream object. Headers and chunk lines are limited in
+ * size. Trailers, chunk extensions and informational (1xx) responses are skipped.
  */
 
-/** Bytes that are no HTTP/1.1 answer, or one beyond the bounds. */
+/** Thrown if a response is not valid HTTP/1.1 or exceeds a limit. */
 export class AnswerError extends Error {
   override readonly name = "AnswerError";
 }
 
 export interface AnswerHead {
   readonly status: number;
-  /** By lower-case name; of several only the first. */
+  /** Headers by lower-case name. Only the first of any duplicates is kept. */
   readonly headers: ReadonlyMap<string, string>;
-  /** The connection may carry another request afterwards. */
+  /** Whether the connection can be reused for another request. */
   readonly keepsAlive: boolean;
 }
 
 export interface AnswerSink {
   answerHead(head: AnswerHead): void;
-  /** A view of the socket's chunk. */
+  /** Receives body bytes as a view of the socket's chunk. */
   answerBody(bytes: Uint8Array): void;
   answerEnd(): void;
 }
@@ -31,7 +31,7 @@ type Awaited = "head" | "chunk size" | "chunk" | "chunk end" | "trailers" | "fix
 
 const LF = 10;
 const CR = 13;
-/** A chunk size line, extensions included; a trailer line. */
+/** Maximum length of a chunk size line (including extensions) or a trailer line. */
 const MAX_LINE_BYTES = 4096;
 const MAX_TRAILER_LINES = 100;
 
@@ -39,9 +39,9 @@ export class AnswerReader {
   readonly #sink: AnswerSink;
   readonly #maxHeadBytes: number;
   #awaited: Awaited = "head";
-  /** The part of a head that came so far. */
+  /** The header bytes received so far. */
   #partialHead: Buffer | null = null;
-  /** Of the chunk or the body of fixed length. */
+  /** Bytes remaining in the current chunk or fixed-length body. */
   #missingBytes = 0;
   #chunkBytes = 0;
   #digitsCount = 0;
@@ -55,17 +55,17 @@ export class AnswerReader {
     this.#maxHeadBytes = maxHeadBytes;
   }
 
-  /** No byte of an answer has come since the last one ended. */
+  /** Whether no response is partially received. */
   get isIdle(): boolean {
     return this.#awaited === "head" && this.#partialHead === null;
   }
 
-  /** The sink wants no more: from within its calls, too. */
+  /** Stops delivery to the sink. May be called from the sink's callbacks. */
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** @throws AnswerError; then the connection is of no more use. */
+  /** @throws AnswerError, after which the connection is unusable. */
   feed(chunk: Uint8Array): void {
     let position = 0;
     while (position < chunk.length && !this.#isStopped) {
@@ -102,7 +102,9 @@ export class AnswerReader {
     }
   }
 
-  /** The connection ended. True if an answer that lasts until then is complete by that. */
+  /**
+   * Signals that the connection closed. Returns true if that completes a close-delimited response.
+   */
   finish(): boolean {
     if (this.#awaited !== "until close" || this.#isStopped) return false;
     this.#end();

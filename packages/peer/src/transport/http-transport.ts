@@ -1,9 +1,10 @@
 /**
- * The raft side of etcd's peer protocol, over sockets. docs/spec/peer-protocol.md 1 to 7 and 8.7.
+ * The Raft transport of etcd's peer protocol, over sockets. See docs/spec/peer-protocol.md 1 to 7
+ * and 8.7.
  *
- * Sockets, timers and messages of one peer never wait for those of another. What cannot be sent now
- * is dropped within bounds and reported, once for each turn and peer. Nothing here throws on what a
- * peer sends or fails to send.
+ * One peer's sockets, timers and messages never wait for another's. Messages that cannot be sent or
+ * queued within the limits are dropped, which is reported once per peer and event-loop iteration.
+ * Nothing that a peer sends or fails to send causes an exception here.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -16,7 +17,7 @@ import { RaftHandler } from "./raft-handler.ts";
 import { TransportContext } from "./transport-context.ts";
 import type { HttpTransportOptions } from "./transport-options.ts";
 
-/** Raft's messages and snapshots to and from the other members, over HTTP/1.1. */
+/** Exchanges Raft messages and snapshots with the other members over HTTP/1.1. */
 export class HttpTransport implements PeerTransport {
   readonly #context: TransportContext;
   readonly #handler: RaftHandler;
@@ -127,11 +128,11 @@ export class HttpTransport implements PeerTransport {
   }
 
   /**
-   * Answers a request on the peer listener's server: /raft, /raft/stream/..., /raft/snapshot and
-   * /raft/probing. False for other paths, which it leaves alone.
+   * Handles a request on the peer listener for /raft, /raft/stream/..., /raft/snapshot or
+   * /raft/probing. For other paths, returns false without touching the request.
    *
-   * The server must not end streams: no request timeout, no socket timeout, no upgrade of these
-   * paths; and nothing may have been written to the response.
+   * The server must leave streams open, so these paths must have no request timeout, socket timeout
+   * or upgrade. Nothing may have been written to the response.
    */
   handle(request: IncomingMessage, response: ServerResponse): boolean {
     return this.#handler.handle(request, response);

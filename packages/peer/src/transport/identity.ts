@@ -1,6 +1,6 @@
 /**
- * Who speaks to whom, and whether they can: ids in text, versions, the headers of every request to
- * a raft path, and the gate that both sides apply. docs/spec/peer-protocol.md 2.
+ * Peer identity and compatibility: ID formatting, versions, the headers of every request to a Raft
+ * path, and the check that both sides apply. See docs/spec/peer-protocol.md 2.
  */
 
 import { compareVersions, type MinorVersion, parseVersion } from "@kvorum/base";
@@ -10,14 +10,14 @@ export function idText(id: bigint): string {
   return id.toString(16);
 }
 
-/** The id in a header or path, or null. */
+/** Parses an ID from a header or path; returns null if it is invalid. */
 export function parseId(text: string): bigint | null {
   if (!/^[0-9a-fA-F]{1,64}$/.test(text)) return null;
   const id = BigInt(`0x${text}`);
   return id < 1n << 64n ? id : null;
 }
 
-/** What members of releases before the header send. */
+/** The version assumed for releases that predate the version header. */
 const UNNAMED_VERSION = "2.0.0";
 
 export const INCOMPATIBLE_VERSION = "incompatible version";
@@ -31,7 +31,7 @@ export interface Identity {
   readonly minClusterVersion: string;
 }
 
-/** Why the sender of these headers may not speak to this member, or null. */
+/** Returns the reason to reject the sender of these headers, or null to accept it. */
 export function gateVerdict(
   identity: Identity,
   header: (lowerCaseName: string) => string | undefined,
@@ -51,24 +51,29 @@ export function gateVerdict(
   return header("x-etcd-cluster-id") === identity.clusterText ? null : CLUSTER_ID_MISMATCH;
 }
 
-/** The oldest release that has both streams. */
+/** The oldest release that supports both streams. */
 const FIRST_STREAM_VERSION: MinorVersion = { major: 2, minor: 1 };
 
-/** Whether a member of this version, as its answer's header says, speaks the streams. */
+/** Whether a member supports the streams, given the version in its response header. */
 export function speaksStreams(version: string | undefined): boolean {
   const theirs = parseVersion(version ?? UNNAMED_VERSION);
   return theirs !== null && compareVersions(theirs, FIRST_STREAM_VERSION) >= 0;
 }
 
-/** Which databases beside bbolt a member takes. Go members know neither this nor the next. */
+/**
+ * The database formats that a member accepts besides bbolt. Go members know neither this nor
+ * SNAPSHOT_HEADER.
+ */
 export const ACCEPTED_SNAPSHOT_HEADER = "X-Kvorum-Accept-Snapshot";
-/** The format of the database in a POST of a snapshot; without it bbolt. */
+/** The database format of a snapshot POST. If absent, it is bbolt. */
 export const SNAPSHOT_HEADER = "X-Kvorum-Snapshot";
 
-/** Whether a member that dials the append stream reads frames of type 0x03; Go members ignore it. */
+/**
+ * Indicates that the member dialing the append stream accepts 0x03 frames. Go members ignore it.
+ */
 export const ACCEPTED_COMMITS_HEADER = "X-Kvorum-Accept-Commits";
 
-/** Header lines of every request to a raft path, each with its CR LF. */
+/** Returns the CRLF-terminated header lines sent with every request to a Raft path. */
 export function requestHeaders(
   identity: Identity,
   peerUrls: readonly string[],

@@ -1,13 +1,13 @@
 /**
- * raftpb.Message to and from its wire form. docs/spec/peer-protocol.md 9.
+ * Encodes and decodes raftpb.Message. See docs/spec/peer-protocol.md 9.
  *
- * Written: fields 1 to 8 and 10, 11 always, in order of number, as members from 3.4 to 3.6 write
- * them; the snapshot (9) and the context (12) only where there is one; never the fields of local
- * storage messages (13, 14). Every release reads that. The encoder is not the generated one because
- * it writes into the stream's own buffer, in one pass.
+ * The encoder always writes fields 1 to 8, 10 and 11 in numeric order, as etcd 3.4 to 3.6 do. It
+ * writes the snapshot (9) and context (12) only if present, and never the fields of local storage
+ * messages (13, 14). Every release can read this. It is handwritten so that it can encode directly
+ * into the stream's buffer in one pass.
  *
- * Read: whatever the generated decoder reads. Numbers beyond 2^53 cannot be honest and are refused.
- * Bytes are views of the input.
+ * The decoder accepts whatever the generated decoder does, except that numbers beyond 2^53 cannot
+ * be legitimate and are rejected. Byte fields are views of the input.
  */
 
 import { DecodeError, int64Size, raftpb, varintSize } from "@kvorum/proto";
@@ -15,12 +15,12 @@ import type { OutputBuffer } from "./output-buffer.ts";
 
 const { MessageType } = raftpb;
 
-/** Everything of a message but entries, snapshot and context; all fields at their longest. */
+/** Upper bound on a message's encoded size, excluding entries, snapshot and context. */
 const FIXED_FIELDS_BYTES = 96;
-/** Type, term, index and the head of the data at their longest. */
+/** Upper bound on the encoded size of an entry's type, term, index and data prefix. */
 const ENTRY_FIELDS_BYTES = 48;
 
-/** Bytes of an entry as `writeEntry` writes it. */
+/** Returns the size in bytes of an entry as `writeEntry` encodes it. */
 export function entrySize(entry: raftpb.Entry): number {
   const data = entry.Data;
   const size = 3 + int64Size(entry.Type) + int64Size(entry.Term) + int64Size(entry.Index);
@@ -80,7 +80,7 @@ export function writeMessage(message: raftpb.Message, output: OutputBuffer): voi
   }
 }
 
-/** Leaves room for the fixed fields that may follow. */
+/** Writes a bytes field, and reserves space for the fixed fields that may follow. */
 function writeBytes(tag: number, value: Uint8Array, output: OutputBuffer): void {
   output.reserve(FIXED_FIELDS_BYTES + value.length);
   output.byte(tag);
@@ -88,7 +88,9 @@ function writeBytes(tag: number, value: Uint8Array, output: OutputBuffer): void 
   output.append(value);
 }
 
-/** @throws DecodeError on bytes that are no message, or none that raft could have sent. */
+/**
+ * @throws DecodeError if the bytes are not a valid message, or not one that Raft could have sent.
+ */
 export function readMessage(bytes: Uint8Array): raftpb.Message {
   const message = raftpb.decodeMessage(bytes);
   if (
@@ -109,7 +111,7 @@ export function readMessage(bytes: Uint8Array): raftpb.Message {
   return message;
 }
 
-/** @throws DecodeError as readMessage. */
+/** @throws DecodeError under the same conditions as readMessage. */
 export function readEntry(bytes: Uint8Array): raftpb.Entry {
   const entry = raftpb.decodeEntry(bytes);
   checkEntry(entry);
@@ -123,12 +125,15 @@ function checkEntry(entry: raftpb.Entry): void {
   if (entry.Type < 0) throw new DecodeError(`type ${entry.Type} of a raft entry`);
 }
 
-/** Proof of life of a message stream; in either of its two lengths. */
+/** Whether this is the message stream's link heartbeat, in either of its two encodings. */
 export function isLinkHeartbeat(message: raftpb.Message): boolean {
   return message.type === MessageType.MsgHeartbeat && message.from === 0n && message.to === 0n;
 }
 
-/** Messages that never cross a network, in either direction: local ones and unknown ones. */
+/**
+ * Whether this is a local or unknown message type, which is never sent or accepted over the
+ * network.
+ */
 export function isLocalType(type: number): boolean {
   switch (type) {
     case MessageType.MsgHup:

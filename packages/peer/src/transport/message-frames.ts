@@ -30,13 +30,13 @@ export class MessageEncoder implements FrameEncoder {
   }
 }
 
-/** Length and message: also the beginning of a snapshot's body. */
+/** Writes a length-prefixed message. A snapshot body also starts with one. */
 export function writeMessageFrame(message: raftpb.Message, output: OutputBuffer): void {
   output.reserve(LENGTH_BYTES);
   const lengthFromEnd = output.pendingBytes;
   output.length += LENGTH_BYTES;
   writeMessage(message, output);
-  // Growing may have moved the start of the frame, but not its distance to what was consumed.
+  // Growing the buffer may have moved the frame, but not its offset from the consumed position.
   const messageBytes = output.pendingBytes - lengthFromEnd - LENGTH_BYTES;
   output.uint64At(output.length - messageBytes - LENGTH_BYTES, messageBytes);
 }
@@ -45,7 +45,7 @@ export class MessageDecoder implements FrameDecoder {
   heartbeatBytes = 0;
   readonly #cursor = new FrameCursor();
   readonly #maxBytes: number;
-  /** Of the message that comes next; -1 while its length is not known. */
+  /** The length of the next message, or -1 if it is not known yet. */
   #messageBytes = -1;
 
   constructor(maxBytes: number) {

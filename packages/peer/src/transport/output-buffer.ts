@@ -1,12 +1,14 @@
 /**
- * A growing buffer that one stream encodes into: written at the tail, consumed at the front.
+ * A growable buffer that one stream encodes into. Data is appended at the tail and consumed from
+ * the front.
  *
- * Bytes between `consumed` and `length` wait to be written. Bytes once encoded never move within
- * their memory, so a view that a socket still writes stays right while more is encoded behind it;
- * growing takes new memory and leaves the old to its views.
+ * Bytes between `consumed` and `length` are pending. Encoded bytes never move within their
+ * allocation, so a view that a socket is still writing stays valid while more data is appended.
+ * Growing allocates a new buffer and leaves the old one to its views.
  *
- * An HTTP chunk is framed in place: `beginChunk` leaves room for its head (eight hexadecimal
- * digits, CR, LF), `endChunk` fills it in. So a turn's frames take one pass and one buffer.
+ * HTTP chunks are framed in place: `beginChunk` reserves space for the header (eight hexadecimal
+ * digits, CR, LF) and `endChunk` fills it in. The frames of one event-loop iteration therefore need
+ * one pass and one buffer.
  */
 
 import { assert } from "@kvorum/base";
@@ -14,17 +16,17 @@ import type { DirectWriter } from "./socket-io.ts";
 
 const CHUNK_HEAD_BYTES = 10;
 const FIRST_CAPACITY_BYTES = 16 * 1024;
-/** Memory that is kept for the next turn; more is given back. */
+/** Maximum capacity retained for the next event-loop iteration. A larger buffer is released. */
 const KEPT_CAPACITY_BYTES = 1024 * 1024;
 const TWO_32 = 0x1_0000_0000;
 const HEX_DIGITS = Buffer.from("0123456789abcdef", "latin1");
 
 export class OutputBuffer {
-  /** Valid up to `length`. Replaced when it grows. */
+  /** The backing buffer, valid up to `length`. It is replaced when it grows. */
   bytes: Buffer;
   length = 0;
   #consumed = 0;
-  /** Where the open chunk's head starts, or -1. */
+  /** The offset of the open chunk's header, or -1. */
   #chunkStart = -1;
 
   constructor(capacityBytes: number = FIRST_CAPACITY_BYTES) {
@@ -35,7 +37,7 @@ export class OutputBuffer {
     return this.length - this.#consumed;
   }
 
-  /** The next at most `maxBytes` of what waits; they count as consumed. */
+  /** Consumes and returns up to `maxBytes` pending bytes. */
   take(maxBytes: number): Buffer {
     assert(this.#chunkStart < 0, "bytes taken out of an open chunk");
     const start = this.#consumed;
@@ -43,7 +45,10 @@ export class OutputBuffer {
     return this.bytes.subarray(start, this.#consumed);
   }
 
-  /** Offers all that waits; what the writer takes counts as consumed, and its length is returned. */
+  /**
+   * Offers all pending bytes to the writer. Consumes the bytes that it accepts and returns their
+   * count.
+   */
   offer(writer: Pick<DirectWriter, "write">): number {
     assert(this.#chunkStart < 0, "bytes taken out of an open chunk");
     const count = writer.write(this.bytes, this.#consumed, this.length - this.#consumed);
@@ -51,7 +56,7 @@ export class OutputBuffer {
     return count;
   }
 
-  /** Starts over in the same memory: only when nothing reads what was taken. */
+  /** Resets the buffer for reuse. Call only when no view returned by take() is still being read. */
   reset(): void {
     assert(this.#consumed === this.length, "output dropped unwritten");
     this.length = 0;
@@ -87,7 +92,7 @@ export class OutputBuffer {
     this.#chunkStart = -1;
   }
 
-  /** Room for so many bytes: the writers below do not check. */
+  /** Ensures space for `count` more bytes. The write methods below do no bounds checks. */
   reserve(count: number): void {
     if (this.length + count > this.bytes.length) this.#grow(count);
   }
@@ -95,7 +100,7 @@ export class OutputBuffer {
   #grow(count: number): void {
     const pending = this.length - this.#consumed;
     let capacity = this.bytes.length;
-    // Twice what waits, so that moving it stays rare.
+    // Allocate twice the pending size, so that copies stay rare.
     while (capacity < pending * 2 + count) capacity *= 2;
     const grown = Buffer.allocUnsafeSlow(capacity);
     grown.set(this.bytes.subarray(this.#consumed, this.length));
@@ -109,7 +114,7 @@ export class OutputBuffer {
     this.bytes[this.length++] = value;
   }
 
-  /** Eight bytes, most significant first; a safe integer. */
+  /** Writes a safe integer as eight big-endian bytes. */
   uint64(value: number): void {
     this.uint64At(this.length, value);
     this.length += 8;
@@ -136,7 +141,7 @@ export class OutputBuffer {
     bytes[offset + 7] = low & 255;
   }
 
-  /** A counter: a safe integer, not negative. At most eight bytes. */
+  /** Writes a non-negative safe integer as a varint of at most eight bytes. */
   varint(value: number): void {
     const bytes = this.bytes;
     let offset = this.length;
@@ -152,7 +157,7 @@ export class OutputBuffer {
     this.length = offset;
   }
 
-  /** An identifier of 64 bits. At most ten bytes. */
+  /** Writes a 64-bit ID as a varint of at most ten bytes. */
   bigVarint(value: bigint): void {
     let low = Number(value & 0xffffffffn);
     let high = Number(value >> 32n);

@@ -1,6 +1,6 @@
 /**
- * Whether a peer counts as connected, and since when. Any established stream and any answered POST
- * make it active; any failure to dial, read or write makes it inactive until the next success.
+ * Tracks whether a peer is connected, and since when. An established stream or a response to a POST
+ * marks it active. A failure to dial, read or write marks it inactive until the next success.
  */
 
 import { idText } from "./identity.ts";
@@ -16,7 +16,7 @@ export class PeerStatus {
     this.#id = id;
   }
 
-  /** Monotonic milliseconds; null while inactive. */
+  /** When the peer became active, in monotonic milliseconds; null while it is inactive. */
   get activeSinceMs(): number | null {
     return this.#sinceMs;
   }
@@ -41,7 +41,7 @@ export class PeerStatus {
     this.#context.observer.activeChanged(this.#id, false);
   }
 
-  /** The peer is no longer one. */
+  /** Called when the peer is removed. */
   end(): void {
     if (this.#sinceMs === null) return;
     this.#sinceMs = null;

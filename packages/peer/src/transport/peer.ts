@@ -1,9 +1,9 @@
 /**
- * Another member as this one sees it: four streams, a pipeline, probes, snapshots on their way, and
- * the choice of channel for each message. docs/spec/peer-protocol.md 3.
+ * The local state for another member: four streams, a pipeline, probes, in-flight snapshots, and
+ * the choice of channel for each message. See docs/spec/peer-protocol.md 3.
  *
- * A remote is a member that is only known from its own request, so that it can be answered before
- * the membership that names it has been applied here: it has the pipeline alone.
+ * A remote is a member known only from its own request. It has only a pipeline, so that this member
+ * can respond before it has applied the membership change that adds the sender.
  */
 
 import type { Socket } from "node:net";
@@ -22,7 +22,7 @@ import { type PeerUrl, parsePeerUrl, UrlRotation } from "./url-rotation.ts";
 
 /** A member that messages can be sent to. */
 export interface Target {
-  /** Encodes or queues it; false where it had to be dropped. */
+  /** Encodes or queues the message. Returns false if it was dropped. */
   send(message: raftpb.Message): boolean;
   sendSnapshot(message: raftpb.Message, body: SnapshotBody): void;
   stop(): void;
@@ -61,7 +61,7 @@ export class Peer implements Target, StreamWriterOwner {
   readonly #snapshots: Snapshots;
   readonly #dialers: readonly StreamDialer[];
   readonly #probers: readonly Prober[];
-  /** As the member said when it last connected. */
+  /** The snapshot format that the member advertised when it last connected. */
   snapshotFormat: string | null = null;
   #messageWriter: StreamWriter | null = null;
   #appendWriter: StreamWriter | null = null;
@@ -95,7 +95,7 @@ export class Peer implements Target, StreamWriterOwner {
     });
   }
 
-  // ---- Out.
+  // ---- Sending.
 
   send(message: raftpb.Message): boolean {
     const { MsgApp } = raftpb.MessageType;
@@ -115,7 +115,10 @@ export class Peer implements Target, StreamWriterOwner {
     this.#snapshots.send(message, body);
   }
 
-  /** The peer dialled a stream and its answer's head is written. A former one is closed. */
+  /**
+   * Attaches a stream that the peer dialed, after the response headers are written. Closes any
+   * previous one.
+   */
   attach(kind: StreamKind, socket: Socket, takesCommits: boolean): void {
     const former = kind === "message" ? this.#messageWriter : this.#appendWriter;
     if (former !== null) {
@@ -149,11 +152,12 @@ export class Peer implements Target, StreamWriterOwner {
       error: reason,
     });
     this.status.deactivate(`write ${streamLogName(writer.kind)}`, reason);
-    // Even with none waiting: what the kernel held is lost too, and probing finds that out soonest.
+    // Report even if nothing was queued: data in the kernel buffer is lost too, and probing detects
+    // that soonest.
     this.#context.lost(this.#id, messagesCount);
   }
 
-  // ---- The end.
+  // ---- Shutdown.
 
   stop(): void {
     this.#isStopped = true;
@@ -177,7 +181,7 @@ export class Peer implements Target, StreamWriterOwner {
   }
 }
 
-/** Snapshots on their way to one member. */
+/** In-flight snapshots to one member. */
 class Snapshots {
   readonly #context: TransportContext;
   readonly #options: { id: bigint; urls: UrlRotation; status: PeerStatus | null };
@@ -214,7 +218,7 @@ class Snapshots {
   }
 }
 
-/** Leaves out, with a line in the log, what cannot be dialled. */
+/** Parses the URLs, skipping and logging any that cannot be dialed. */
 function usableUrls(context: TransportContext, id: bigint, texts: readonly string[]): PeerUrl[] {
   const urls: PeerUrl[] = [];
   for (const text of texts) {

@@ -1,6 +1,6 @@
 /**
- * Messages by POST /raft, one each: for members that have no stream, or none at the moment. Up to
- * four at a time for each member, so their order is not kept. docs/spec/peer-protocol.md 4.
+ * Sends one message per POST /raft, for members that currently have no stream. Up to four requests
+ * per member run concurrently, so order is not preserved. See docs/spec/peer-protocol.md 4.
  */
 
 import { raftpb } from "@kvorum/proto";
@@ -15,11 +15,11 @@ import type { UrlRotation } from "./url-rotation.ts";
 interface Post {
   readonly body: Uint8Array;
   /**
-   * The peer may have taken it although its answer never came: raft takes a message twice as once,
-   * but a forwarded proposal would be carried out twice.
+   * Whether the message is safe to retry. The peer may have received it even if no response
+   * arrived. Raft tolerates duplicate messages, but a forwarded proposal would be applied twice.
    */
   readonly mayRepeat: boolean;
-  /** It went out on a kept connection that the peer had closed, and goes out once more. */
+  /** Whether this is the retry after sending on a pooled connection that the peer had closed. */
   isRepeated: boolean;
 }
 
@@ -27,7 +27,7 @@ export class Pipeline {
   readonly #context: TransportContext;
   readonly #peerId: bigint;
   readonly #urls: UrlRotation;
-  /** Null for remotes, whose connectedness nobody asks for. */
+  /** Null for remotes, whose connection state is not tracked. */
   readonly #status: PeerStatus | null;
   readonly #queue: Post[] = [];
   #queuedBytes = 0;
@@ -45,7 +45,7 @@ export class Pipeline {
     this.#status = options.status;
   }
 
-  /** False where it had to be dropped. Encodes the message before it returns. */
+  /** Encodes and queues the message synchronously. Returns false if it was dropped. */
   send(message: raftpb.Message): boolean {
     const { limits } = this.#context;
     if (
@@ -85,7 +85,7 @@ export class Pipeline {
   #post(post: Post): void {
     const connection = this.#connection(post.isRepeated);
     if (connection === null) {
-      // Not from within `send`: the queue would empty itself in one loop.
+      // Defer the failure; within `send` it would drain the whole queue in one loop.
       this.#context.timers.soon(() => {
         if (!this.#isStopped) this.#ended(null, { reason: "no usable URL", wasStale: false }, post);
       });
@@ -108,7 +108,7 @@ export class Pipeline {
     });
   }
 
-  /** A kept connection to the URL in use, or a new one; null without a URL. */
+  /** Returns a pooled or new connection to the current URL, or null if there is no URL. */
   #connection(mustBeNew: boolean): RequestConnection | null {
     const url = this.#urls.pick();
     for (const connection of this.#connections) {
@@ -140,7 +140,7 @@ export class Pipeline {
   }
 }
 
-/** What an answer other than 204 to a POST means; logs what an operator should know. */
+/** Describes a non-204 response to a POST, and logs errors that need an operator's attention. */
 export function refusalOf(context: TransportContext, peerId: bigint, answer: PeerAnswer): string {
   const text = answer.text.trim().slice(0, 200);
   const fields = { "remote-peer-id": idText(peerId), error: text };

@@ -1,12 +1,12 @@
-/** Answers of the raft paths that are no streams: texts as Go's net/http writes errors. */
+/** Non-streaming responses on the Raft paths. Errors are formatted as in Go's net/http. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Timers } from "@kvorum/base";
 
-/** How long a sender may go on after it was refused, so that it reads the refusal. */
+/** How long a rejected sender may keep sending, so that it gets to read the error response. */
 const LINGER_MS = 5_000;
 
-/** An error's text, with a newline, as text/plain. No-op where the connection is gone. */
+/** Sends an error message and a newline as text/plain. Does nothing if the connection is closed. */
 export function plainText(response: ServerResponse, status: number, text: string): void {
   if (response.headersSent || response.destroyed) return;
   response.statusCode = status;
@@ -16,8 +16,9 @@ export function plainText(response: ServerResponse, status: number, text: string
 }
 
 /**
- * As plainText, in the middle of the request's body: the rest is read and dropped for some seconds,
- * since closing with unread bytes would take the answer along, and then cut off.
+ * Like plainText, for a request whose body is still arriving. Closing with unread bytes would
+ * discard the response, so the body is drained for a few seconds before the connection is
+ * destroyed.
  */
 export function refuseBody(
   request: IncomingMessage,
@@ -28,7 +29,7 @@ export function refuseBody(
   if (request.complete || request.destroyed) return;
   request.resume();
   const { socket } = request;
-  // Node drops the rest unseen: no event of the request tells its end, only the socket's.
+  // Node discards the remaining body without emitting request events, so listen on the socket.
   const cancel = (): void => timer.cancel();
   const timer = options.timers.after(LINGER_MS, () => {
     socket.off("close", cancel);

@@ -1,6 +1,6 @@
 /**
- * Asks a peer every four seconds whether it is there, how far away it is and what time it has. Only
- * log lines and metrics come of it. docs/spec/peer-protocol.md 8.7.
+ * Probes a peer every four seconds for liveness, round-trip time and clock drift. The results are
+ * used only for logs and metrics. See docs/spec/peer-protocol.md 8.7.
  */
 
 import type { TimerHandle } from "@kvorum/base";
@@ -17,11 +17,11 @@ export const PROBE_NAMES: readonly ProbeName[] = [
   "ROUND_TRIPPER_SNAPSHOT",
 ];
 
-/** The share of the newest probe in the smoothed round-trip time. */
+/** The weight of the latest probe in the smoothed round-trip time. */
 const SMOOTHING = 0.125;
 const HEALTHY_REPORT_MS = 30_000;
 const UNHEALTHY_REPORT_MS = 5_000;
-/** Clocks that are further apart are worth a line. */
+/** Clock drift above this is logged. */
 const MAX_DRIFT_MS = 1_000;
 
 export class Prober {
@@ -34,7 +34,7 @@ export class Prober {
   #reportTimer: TimerHandle;
   #smoothedMs: number | null = null;
   #driftMs = 0;
-  /** Of the last probe that has ended; nothing is wrong before the first one has. */
+  /** The error of the last completed probe; null if it succeeded or none has completed. */
   #failure: string | null = null;
   #isStopped = false;
 
@@ -138,7 +138,9 @@ function milliseconds(value: number): string {
   return `${value.toFixed(3)}ms`;
 }
 
-/** The wall clock in an answer, or null where it does not say that all is well. */
+/**
+ * Returns the wall-clock time from a probe response, or null if the response does not report OK.
+ */
 function remoteTime(text: string): number | null {
   let answer: unknown;
   try {
@@ -149,7 +151,7 @@ function remoteTime(text: string): number | null {
   if (typeof answer !== "object" || answer === null) return null;
   const { OK, Now } = answer as { readonly OK?: unknown; readonly Now?: unknown };
   if (OK !== true || typeof Now !== "string") return null;
-  // Node reads at most milliseconds of Go's nanoseconds.
+  // Truncate Go's nanoseconds, since Node parses at most milliseconds.
   const time = Date.parse(Now.replace(/(\.[0-9]{3})[0-9]+/, "$1"));
   return Number.isNaN(time) ? null : time;
 }

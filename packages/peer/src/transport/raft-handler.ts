@@ -1,8 +1,8 @@
 /**
- * The answering side of the raft paths on the peer listener: gate, streams, pipeline, snapshots,
- * probes. docs/spec/peer-protocol.md 1 to 4, 7 and 8.7.
+ * Serves the Raft paths on the peer listener: the compatibility check, streams, pipeline, snapshots
+ * and probes. See docs/spec/peer-protocol.md 1 to 4, 7 and 8.7.
  *
- * Refusals are cheap: a peer that is refused comes again every 100 ms for each stream.
+ * Rejections are kept cheap, because a rejected peer retries each stream every 100 ms.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -30,12 +30,18 @@ const STREAM_PREFIX = "/raft/stream/";
 
 const MAX_FAILING_SENDERS = 64;
 
-/** What the handler needs of the transport. */
+/** The part of the transport that the handler uses. */
 export interface PeerDirectory {
   peer(id: bigint): Peer | null;
-  /** A peer, or a remote: ids of others make no metrics, as there is no end to them. */
+  /**
+   * Whether the ID is a peer or a remote. Other IDs get no metrics, because their cardinality is
+   * unbounded.
+   */
   isKnown(id: bigint): boolean;
-  /** Remembers the sender of a request that passed the gate, unless it is known. */
+  /**
+   * Records the sender of a request that passed the compatibility check, unless it is already
+   * known.
+   */
   learnRemote(id: bigint, urls: readonly string[]): void;
 }
 
@@ -43,7 +49,8 @@ export class RaftHandler {
   readonly #context: TransportContext;
   readonly #directory: PeerDirectory;
   /**
-   * Addresses that metrics name: every connection has another port, and there is no end to them.
+   * The addresses used as metric labels. The set is capped, because each connection has a different
+   * port.
    */
   readonly #failingSenders = new Set<string>();
 
@@ -68,7 +75,7 @@ export class RaftHandler {
     response.end(`{"OK":true,"Now":"${now}"}\n`);
   }
 
-  /** False when the request has been answered: wrong method, wrong cluster, wrong version. */
+  /** Checks the method, cluster ID and version. Returns false if it has rejected the request. */
   #admits(request: IncomingMessage, response: ServerResponse, method: "GET" | "POST"): boolean {
     if (request.method !== method) {
       response.setHeader("Allow", method);
@@ -100,7 +107,7 @@ export class RaftHandler {
     return false;
   }
 
-  /** Remembers where to answer a sender that is no peer. */
+  /** Records the URLs for responding to a sender that is not a peer. */
   #learn(request: IncomingMessage, id: bigint | null): void {
     const urls = headerOf(request, "x-peerurls");
     if (id === null || urls === undefined || urls === "") return;
@@ -161,11 +168,12 @@ export class RaftHandler {
 
   #open(kind: StreamKind, peer: Peer, request: IncomingMessage, response: ServerResponse): void {
     const socket = request.socket;
-    // From here on chunks go straight to the socket; the response stays open until the socket ends.
+    // From here, chunks are written directly to the socket. The response stays open until the
+    // socket closes.
     response.removeHeader("Connection");
     response.setHeader("Transfer-Encoding", "chunked");
     response.flushHeaders();
-    // Unread input would keep the end of the connection from being seen.
+    // Unread input would prevent detecting that the connection has closed.
     request.resume();
     peer.snapshotFormat = headerOf(request, ACCEPTED_SNAPSHOT_HEADER.toLowerCase()) ?? null;
     const takesCommits = headerOf(request, ACCEPTED_COMMITS_HEADER.toLowerCase()) === "1";
@@ -233,7 +241,8 @@ export class RaftHandler {
       emptyAnswer(response, 204);
       return;
     }
-    // Never 403 for a message that is meant for another member: its sender would stop for good.
+    // Never return 403 for a message addressed to another member, because the sender would stop
+    // permanently.
     if (message.to !== identity.localId || message.type === raftpb.MessageType.MsgSnap) {
       logger.warn("dropped a Raft message that this member cannot take", {
         "local-member-id": identity.localText,

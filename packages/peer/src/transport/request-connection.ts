@@ -1,6 +1,6 @@
 /**
- * A connection to a peer that carries one request after the other: POSTs to /raft, probes. Kept
- * open between them for as long as the peer keeps it.
+ * A peer connection for sequential requests: POSTs to /raft and probes. It stays open between
+ * requests until the peer closes it.
  */
 
 import type { TimerHandle } from "@kvorum/base";
@@ -11,12 +11,12 @@ import type { PeerUrl } from "./url-rotation.ts";
 
 export interface PeerAnswer {
   readonly status: number;
-  /** Cut at the limit for answers. */
+  /** The body, truncated at the response size limit. */
   readonly text: string;
 }
 
 export interface PeerRequest {
-  /** Request line and headers without Host and without the empty line. */
+  /** The request line and headers, without Host or the terminating empty line. */
   readonly head: string;
   readonly body: Uint8Array | null;
 }
@@ -24,8 +24,8 @@ export interface PeerRequest {
 export interface RequestFailure {
   readonly reason: string;
   /**
-   * The connection was a kept one and ended before any byte of an answer: the peer may have closed
-   * it just before it was used, so that the request deserves another connection.
+   * Whether a reused connection closed before any response byte arrived. The peer may have closed
+   * it just before the request was sent, so the request is worth retrying on a new connection.
    */
   readonly wasStale: boolean;
 }
@@ -43,7 +43,7 @@ export class RequestConnection implements ConnectionOwner {
   #head: AnswerHead | null = null;
   #text = "";
   #hasAnswer = false;
-  /** Any byte came since the request was sent. */
+  /** Whether any byte has been received since the request was sent. */
   #hasBytes = false;
 
   constructor(context: TransportContext, url: PeerUrl) {
@@ -55,17 +55,20 @@ export class RequestConnection implements ConnectionOwner {
     return this.#connection.url;
   }
 
-  /** Another request can be sent. */
+  /** Whether another request can be sent. */
   get isUsable(): boolean {
     return !this.#connection.isClosed && this.#outcome === null;
   }
 
-  /** A request waits for its answer. */
+  /** Whether a request is awaiting its response. */
   get isBusy(): boolean {
     return this.#outcome !== null;
   }
 
-  /** One at a time. The outcome is called once, later, unless the connection is closed. */
+  /**
+   * Sends a request; only one may be in flight. Calls `outcome` once, asynchronously, unless
+   * close() is called first.
+   */
   send(request: PeerRequest, timeoutMs: number, outcome: Outcome): void {
     this.#request = request;
     this.#outcome = outcome;
@@ -108,7 +111,7 @@ export class RequestConnection implements ConnectionOwner {
   chunkRead(): void {
     this.#hasBytes = true;
     if (this.#hasAnswer) this.#answered();
-    // Bytes that nobody asked for.
+    // Unsolicited bytes.
     else if (this.#outcome === null) this.#connection.close();
   }
 

@@ -1,9 +1,9 @@
 /**
- * One POST /raft/snapshot on its way in: length, MsgSnap, then the database to the end of the body.
+ * Receives one POST /raft/snapshot. The body is a length, a MsgSnap, and then the database. See
  * docs/spec/peer-protocol.md 7.
  *
- * The message is checked before the first byte of the database is written. Whatever ends the body
- * early leaves nothing behind: the sink is either finished or aborted, exactly once.
+ * The message is validated before any of the database is written. A truncated body leaves nothing
+ * behind: the sink is either finished or aborted, exactly once.
  */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
@@ -17,14 +17,14 @@ import { readMessage } from "./message-codec.ts";
 import { emptyAnswer, refuseBody } from "./plain-answers.ts";
 import type { TransportContext } from "./transport-context.ts";
 
-/** As etcd labels a snapshot whose message cannot be read. */
+/** etcd's sender label for a snapshot whose message cannot be decoded. */
 const UNKNOWN_SENDER = "UNKNOWN_SNAPSHOT_SENDER";
 const LENGTH_BYTES = 8;
 
 export interface SnapshotReceiverOptions {
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
-  /** Senders that metrics may name. */
+  /** Whether a sender's ID may be used as a metric label. */
   readonly isKnown: (id: bigint) => boolean;
 }
 
@@ -33,18 +33,18 @@ export class SnapshotReceiver {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #isKnown: (id: bigint) => boolean;
-  /** As metrics name it. */
+  /** The sender's metric label. */
   #sender = UNKNOWN_SENDER;
   readonly #cursor = new FrameCursor();
   readonly #startedMs: number;
   #lastReadMs: number;
   #timer: TimerHandle;
   #receivedBytes = 0;
-  /** Of the message; -1 while not known. */
+  /** The length of the message, or -1 if it is not known yet. */
   #messageBytes = -1;
   #message: raftpb.Message | null = null;
   #sink: SnapshotSink | null = null;
-  /** Nothing more is taken: the body is complete, refused or broken off. */
+  /** Whether input is now ignored because the body is complete, rejected or truncated. */
   #isOver = false;
 
   constructor(context: TransportContext, options: SnapshotReceiverOptions) {
@@ -90,7 +90,7 @@ export class SnapshotReceiver {
     }
   }
 
-  /** True once the message is there and the database may follow. */
+  /** Returns true once the message has been read and the database can follow. */
   #readMessage(): boolean {
     if (this.#messageBytes < 0) {
       const length = this.#cursor.take(LENGTH_BYTES);
@@ -216,7 +216,8 @@ export class SnapshotReceiver {
   }
 
   #count(outcome: "success" | "failure"): void {
-    // What could not be read has not begun yet: an end without a start would unbalance the gauge.
+    // No start was recorded for an unreadable message, and an end without a start would unbalance
+    // the gauge.
     if (this.#message === null) this.#context.observer.snapshotReceiveStarted(this.#sender);
     const seconds = (this.#context.clock.monotonicMs() - this.#startedMs) / 1_000;
     this.#context.observer.snapshotReceiveEnded(this.#sender, outcome, seconds);

@@ -1,9 +1,9 @@
 /**
- * POST /raft/snapshot: a MsgSnap with its length, then the database, chunked, in pieces that leave
- * the event loop to others in between. docs/spec/peer-protocol.md 7.
+ * Sends one POST /raft/snapshot: a length-prefixed MsgSnap, then the database in chunks, yielding
+ * to the event loop between them. See docs/spec/peer-protocol.md 7.
  *
- * There is no bound on the whole, only on standing still. The body is closed exactly once, and the
- * outcome told exactly once, unless the peer is dropped meanwhile.
+ * There is a stall timeout but no overall timeout. The body is closed exactly once. The outcome is
+ * reported exactly once, unless the peer is removed during the transfer.
  */
 
 import type { TimerHandle } from "@kvorum/base";
@@ -18,7 +18,7 @@ import { refusalOf } from "./pipeline.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { UrlRotation } from "./url-rotation.ts";
 
-/** One read of the database and one write to the socket: some hundred microseconds. */
+/** Bytes per database read and socket write, which take a few hundred microseconds. */
 const PIECE_BYTES = 512 * 1024;
 
 export interface SnapshotSenderOptions {
@@ -56,7 +56,7 @@ export class SnapshotSender implements ConnectionOwner {
     if (url === null) context.timers.soon(() => this.#fail("no usable URL"));
   }
 
-  /** Breaks off: the peer is dropped, or the transport stops. */
+  /** Aborts the transfer because the peer was removed or the transport is stopping. */
   stop(): void {
     if (this.#isEnded) return;
     this.#release("failure");
@@ -86,7 +86,8 @@ export class SnapshotSender implements ConnectionOwner {
 
   answerHead(head: AnswerHead): void {
     this.#head = head;
-    // No more of the database: an answer before its end is a refusal. Its text gets some seconds.
+    // Stop sending: a response before the end of the database is a rejection. Allow a few seconds
+    // for its body.
     this.#timer?.cancel();
     this.#timer = this.#context.timers.after(this.#context.limits.stalledMs, () =>
       this.#answered(),
@@ -114,7 +115,7 @@ export class SnapshotSender implements ConnectionOwner {
 
   // ---- The body.
 
-  /** A turn of the event loop between pieces, even where the socket takes all at once. */
+  /** Yields to the event loop between chunks, even if the socket accepts everything immediately. */
   readonly #onDrain = (): void => {
     this.#progressMs = this.#context.clock.monotonicMs();
     if (this.#isPieceDue) return;
@@ -167,7 +168,7 @@ export class SnapshotSender implements ConnectionOwner {
     this.#timer = this.#context.timers.after(leftMs, () => this.#watch(stalledMs));
   }
 
-  // ---- The end.
+  // ---- Completion.
 
   #answered(): void {
     if (this.#isEnded) return;

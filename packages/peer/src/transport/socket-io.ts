@@ -1,7 +1,7 @@
 /**
- * Short ways to and from a peer's socket. Most messages between members are a few dozen bytes, for
- * which Node's streams cost more than raft does: 64 KiB of new memory for each read, and a task
- * behind each read and write.
+ * Fast paths for peer socket I/O. Most messages between members are a few dozen bytes, for which
+ * Node's streams cost more than Raft itself: a 64 KiB allocation per read, and a task after each
+ * read and write.
  */
 
 import { writeSync } from "node:fs";
@@ -9,14 +9,20 @@ import type { OnReadOpts, Socket } from "node:net";
 import { descriptorOf } from "@kvorum/base/node-internals";
 
 const READ_BYTES = 64 * 1024;
-/** Shared by short chunks. Small, because one entry in raft's log keeps all of it alive. */
+/**
+ * Size of the slab shared by short chunks. It is small because a single Raft log entry retains the
+ * whole slab.
+ */
 const SLAB_BYTES = 4096;
 const SHORT_CHUNK_BYTES = SLAB_BYTES / 2;
 
-/** For all connections: each read is copied out of it before the next one. */
+/** The read buffer shared by all connections. Each read is copied out before the next. */
 let readBuffer: Uint8Array | null = null;
 
-/** The `onread` option of a socket. Chunks stay as they are: views of them may be kept. */
+/**
+ * Creates a socket's `onread` option. Chunks are never overwritten, so views of them may be
+ * retained.
+ */
 export function chunksTo(receive: (chunk: Uint8Array) => void): OnReadOpts {
   readBuffer ??= new Uint8Array(READ_BYTES);
   const buffer = readBuffer;
@@ -57,7 +63,7 @@ export class DirectWriter {
     try {
       return writeSync(descriptor, bytes, start, length);
     } catch {
-      // Full or broken: the stream meets the same, and waits or reports it.
+      // The socket is full or broken. The stream will hit the same condition and wait or report it.
       return 0;
     }
   }

@@ -1,10 +1,10 @@
 /**
- * An incoming stream: this member dials it at the peer and reads the peer's messages off the body
- * of an answer that never ends. Redials for as long as the peer is one. docs/spec/peer-protocol.md
- * 3.
+ * An incoming stream. This member dials the peer and reads its messages from a long-lived response
+ * body, redialing until the peer is removed. See docs/spec/peer-protocol.md 3.
  *
- * At most one attempt in each 100 ms; a failure moves on to the peer's next URL; a connection
- * without a byte for 5 s is dead. All messages of one socket chunk go to raft in one call.
+ * It makes at most one attempt per 100 ms, and moves to the peer's next URL after a failure. A
+ * connection that receives nothing for 5 s is considered dead. All messages in one socket chunk are
+ * passed to Raft in one call.
  */
 
 import type { TimerHandle } from "@kvorum/base";
@@ -26,7 +26,7 @@ import { type FrameDecoder, type StreamKind, streamLogName } from "./stream-kind
 import type { TransportContext } from "./transport-context.ts";
 import type { PeerUrl, UrlRotation } from "./url-rotation.ts";
 
-/** The same refusal is logged again only after so many of them: they come every 100 ms. */
+/** Identical rejections recur every 100 ms, so only one in this many is logged. */
 const REFUSALS_PER_LINE = 100;
 
 export class StreamDialer implements ConnectionOwner {
@@ -36,14 +36,14 @@ export class StreamDialer implements ConnectionOwner {
   readonly #urls: UrlRotation;
   readonly #status: PeerStatus;
   #connection: ClientConnection | null = null;
-  /** Of the last attempt. */
+  /** The URL of the last attempt. */
   #dialled: PeerUrl | null = null;
   #decoder: FrameDecoder | null = null;
   #messages: raftpb.Message[] = [];
   #receivedBytes = 0;
   #attemptedAtMs = Number.NEGATIVE_INFINITY;
   #timer: TimerHandle | null = null;
-  /** The status of an answer that is no stream, and the text that comes with it. */
+  /** The status and body of a response that did not open a stream. */
   #refusal: { readonly status: number; text: string } | null = null;
   #lastRefusal = "";
   #refusalsCount = 0;
@@ -159,7 +159,7 @@ export class StreamDialer implements ConnectionOwner {
 
   // ---- Messages.
 
-  /** Takes out what must not reach raft, and hands on the rest in one call. */
+  /** Filters out messages that must not reach Raft, and delivers the others in one call. */
   #deliver(receivedBytes: number): void {
     this.#receivedBytes = 0;
     const { observer, receiver } = this.#context;
@@ -207,7 +207,7 @@ export class StreamDialer implements ConnectionOwner {
     this.#connection = new ClientConnection(this.#context, url, this);
   }
 
-  /** Gives the connection up once it has been silent for too long. */
+  /** Fails the connection once it has been idle for too long. */
   #watch(connection: ClientConnection, delayMs: number): void {
     this.#timer?.cancel();
     this.#timer = this.#context.timers.after(delayMs, () => {
@@ -219,7 +219,10 @@ export class StreamDialer implements ConnectionOwner {
     });
   }
 
-  /** Bytes may wait in the kernel if it was this process that stood still: one look more. */
+  /**
+   * Checks once more before timing out: if this process was suspended, bytes may be waiting in the
+   * kernel.
+   */
   #giveUp(connection: ClientConnection): void {
     const { lastReadMs } = connection;
     this.#timer = this.#context.timers.soon(() => {
@@ -235,7 +238,7 @@ export class StreamDialer implements ConnectionOwner {
     this.#redial();
   }
 
-  /** The other stream may have left it already. */
+  /** Moves on from the failed URL, unless the other stream already has. */
   #leaveUrl(): void {
     if (this.#dialled !== null) this.#urls.failed(this.#dialled);
   }
@@ -248,7 +251,10 @@ export class StreamDialer implements ConnectionOwner {
     this.#timer = timers.after(Math.max(0, waitMs), () => this.#dial());
   }
 
-  /** An answer that is no stream: 412 is told apart by its text, which may come in pieces. */
+  /**
+   * Handles a response that did not open a stream. A 412 is identified by its body, which may
+   * arrive in several chunks.
+   */
   #refused(refusal: { status: number; text: string }): void {
     const connection = this.#connection;
     if (refusal.status === 412 && connection !== null && !refusal.text.includes("\n")) {

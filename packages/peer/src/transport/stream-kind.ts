@@ -1,9 +1,9 @@
-/** The two streams between each pair of members, and what reads and writes their frames. */
+/** The two streams between each pair of members, and the interfaces of their frame codecs. */
 
 import type { raftpb } from "@kvorum/proto";
 import type { OutputBuffer } from "./output-buffer.ts";
 
-/** As in the path. The names in Go's log lines are those of `streamLogName`. */
+/** The stream's name in the URL path. `streamLogName` returns the name used in Go's logs. */
 export type StreamKind = "message" | "msgapp";
 
 export const STREAM_KINDS: readonly StreamKind[] = ["message", "msgapp"];
@@ -12,22 +12,25 @@ export function streamLogName(kind: StreamKind): string {
   return kind === "message" ? "stream Message" : "stream MsgApp v2";
 }
 
-/** State of one connection: a new one begins anew. */
+/** Encodes frames. The state is per connection, so each connection needs a new encoder. */
 export interface FrameEncoder {
   write(message: raftpb.Message, output: OutputBuffer): void;
   writeHeartbeat(output: OutputBuffer): void;
 }
 
-/** State of one connection: a new one begins anew. */
+/** Decodes frames. The state is per connection, so each connection needs a new decoder. */
 export interface FrameDecoder {
-  /** Bytes of link heartbeats so far, which are in no message; their reader sets it back. */
+  /**
+   * Link heartbeat bytes received so far, which belong to no message. The caller resets it after
+   * reading it.
+   */
   heartbeatBytes: number;
   /**
-   * Adds the messages that end in this chunk. They may keep views of it: it must not be written
-   * again.
+   * Appends the messages that this chunk completes. They may retain views of the chunk, so it must
+   * not be overwritten.
    *
-   * @throws FrameError or DecodeError on bytes that are no frames; then the stream is lost, the
-   *   messages added before stand.
+   * @throws FrameError or DecodeError on malformed frames. The stream is then unusable, but
+   *   messages already appended remain valid.
    */
   decode(chunk: Uint8Array, messages: raftpb.Message[]): void;
 }

@@ -1,12 +1,14 @@
 /**
- * An outgoing stream: the peer dialled it, this member writes its messages into the answer's body.
- * docs/spec/peer-protocol.md 3, 5 and 6.
+ * An outgoing stream. The peer dials it, and this member writes its messages to the response body.
+ * See docs/spec/peer-protocol.md 3, 5 and 6.
  *
- * Messages are encoded at once into one buffer, which leaves as one HTTP chunk and one socket write
- * at `flush`, that is once for each turn. While the socket is busy the buffer collects further
- * turns; it is bounded, and beyond the bound messages are dropped: raft recovers from loss, not
- * from delay. Chunks are framed here and written straight to the socket: Node's response object
- * would make three writes of each.
+ * Messages are encoded immediately into one buffer, which `flush` sends as one HTTP chunk and one
+ * socket write, once per event-loop iteration. While the socket is busy, the buffer accumulates
+ * further messages up to a limit. Beyond it they are dropped, because Raft recovers from loss but
+ * not from delay.
+ *
+ * Chunks are framed here and written directly to the socket, because Node's response object would
+ * make three writes for each.
  */
 
 import type { Socket } from "node:net";
@@ -19,16 +21,16 @@ import { DirectWriter } from "./socket-io.ts";
 import type { FrameEncoder, StreamKind } from "./stream-kind.ts";
 import type { TransportContext } from "./transport-context.ts";
 
-/** Of one socket write: what `writeStalledMs` is allowed for. */
+/** Maximum bytes per socket write. `writeStalledMs` applies to each such write. */
 const WRITE_BYTES = 1024 * 1024;
-/** Messages that have left and are still listed. */
+/** How many sent messages accumulate in `#messageEnds` before they are removed. */
 const FORGOTTEN_AT_ONCE = 1024;
 const LAST_CHUNK = Buffer.from("0\r\n\r\n", "latin1");
 
 export interface StreamWriterOwner {
-  /** The socket is gone; so many messages may not have reached the peer. Called once. */
+  /** Called once when the socket closes. `messagesCount` messages may not have reached the peer. */
   writerClosed(writer: StreamWriter, reason: string, messagesCount: number): void;
-  /** So many bytes of messages were handed to the socket. */
+  /** Called after `bytes` bytes of messages were passed to the socket. */
   writerSent(bytes: number): void;
 }
 
@@ -40,27 +42,27 @@ export class StreamWriter {
   readonly #owner: StreamWriterOwner;
   readonly #encoder: FrameEncoder;
   readonly #output = new OutputBuffer();
-  /** Where the messages end that were encoded since nothing waited, counted in bytes. */
+  /** The end offsets, in bytes, of the messages encoded since the buffer was last empty. */
   #messageEnds: number[] = [];
-  /** How many of them have left, and how many bytes the socket was given. */
+  /** How many of those messages have been sent, and how many bytes were passed to the socket. */
   #leftMessages = 0;
   #takenBytes = 0;
   #isWriting = false;
-  /** Writes begun, and the number of those that ended: their callbacks come in order. */
+  /** Counts of started and completed writes. Their callbacks run in order. */
   #writesBegun = 0;
   #writesEnded = 0;
   #writingSinceMs = 0;
   #isClosed = false;
   #heartbeatTimer: TimerHandle;
 
-  /** The head of the answer has been written to the socket. */
+  /** The response headers must already have been written to the socket. */
   constructor(
     context: TransportContext,
     options: {
       kind: StreamKind;
       socket: Socket;
       owner: StreamWriterOwner;
-      /** For appends: the peer reads frames that tell a commit index alone. */
+      /** For the append stream: whether the peer accepts frames that carry only a commit index. */
       takesCommits: boolean;
     },
   ) {
@@ -85,12 +87,12 @@ export class StreamWriter {
     return this.#isClosed;
   }
 
-  /** Messages that have not left yet. */
+  /** The number of messages not yet sent. */
   get waitingMessages(): number {
     return this.#messageEnds.length - this.#leftMessages;
   }
 
-  /** Encodes it; false where it had to be dropped. Nothing leaves before `flush`. */
+  /** Encodes the message for the next `flush`. Returns false if it was dropped. */
   write(message: raftpb.Message): boolean {
     const { limits } = this.#context;
     const output = this.#output;
@@ -104,12 +106,14 @@ export class StreamWriter {
     if (!output.isChunkOpen) output.beginChunk();
     this.#encoder.write(message, output);
     this.#messageEnds.push(this.#takenBytes + output.pendingBytes);
-    // A turn may hold hundreds of large appends: the socket can take the first ones already.
+    // One event-loop iteration may encode hundreds of large appends, so start sending early.
     if (!this.#isWriting && output.pendingBytes >= WRITE_BYTES) this.flush();
     return true;
   }
 
-  /** Hands everything encoded to the socket, or leaves it to the end of the write under way. */
+  /**
+   * Passes everything encoded to the socket, immediately or when the write in progress completes.
+   */
   flush(): void {
     const output = this.#output;
     if (this.#isClosed || !output.isChunkOpen) return;
@@ -120,7 +124,7 @@ export class StreamWriter {
     this.#writeOn();
   }
 
-  /** Ends the answer in order; the messages that wait are dropped unreported. */
+  /** Ends the response gracefully. Queued messages are dropped without being reported. */
   end(): void {
     if (this.#isClosed) return;
     const isIdle = !this.#isWriting;
@@ -146,7 +150,7 @@ export class StreamWriter {
         this.#writingSinceMs = this.#context.clock.monotonicMs();
         return;
       }
-      // The kernel took all of it: what waits for its callback is only the callback.
+      // The kernel accepted everything; only the write callback is still pending.
     }
     this.#isWriting = false;
     this.#messageEnds = [];
@@ -155,7 +159,7 @@ export class StreamWriter {
     output.reset();
   }
 
-  /** What the socket was given has left. */
+  /** Marks the messages already passed to the socket as sent. */
   #countLeft(): void {
     const ends = this.#messageEnds;
     let left = this.#leftMessages;
@@ -172,7 +176,7 @@ export class StreamWriter {
     if (this.#isClosed) return;
     if (error !== undefined && error !== null) this.#lost(error.message);
     else if (this.#isWriting && this.#writesEnded === this.#writesBegun) {
-      // A turn may be half encoded only inside `send`, which no callback interrupts.
+      // A batch can be partially encoded only inside `send`, which no callback interrupts.
       this.#writeOn();
     }
   };
@@ -189,7 +193,7 @@ export class StreamWriter {
     const { limits, clock } = this.#context;
     if (this.#isWriting) {
       if (clock.monotonicMs() - this.#writingSinceMs >= limits.writeStalledMs) this.#giveUp();
-      // Bytes are on their way: they prove life as well as a heartbeat does.
+      // Bytes are in flight, which proves liveness as well as a heartbeat does.
       return;
     }
     this.#output.beginChunk();
@@ -197,7 +201,10 @@ export class StreamWriter {
     this.flush();
   }
 
-  /** Its end may be waiting to be told if it was this process that stood still: one look more. */
+  /**
+   * Checks once more before timing out: if this process was suspended, the write callback may be
+   * pending.
+   */
   #giveUp(): void {
     const writesEnded = this.#writesEnded;
     this.#context.timers.soon(() => {

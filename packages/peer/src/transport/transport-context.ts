@@ -1,9 +1,9 @@
 /**
- * What all parts of one transport share: identity, ports, limits, the sockets that are open, and
- * the reports to raft that wait for the end of the turn.
+ * State shared by all parts of one transport: identity, dependencies, limits, open sockets, and
+ * reports to Raft that are deferred to the end of the event-loop iteration.
  *
- * Reports of loss are deferred and merged: loss is noticed in the middle of `send`, and raft must
- * not be stepped from inside its own output. After `stop` nothing is reported.
+ * Loss reports are deferred and merged, because loss is detected during `send` and Raft must not be
+ * stepped while its own output is being processed. Nothing is reported after `stop`.
  */
 
 import type { Socket } from "node:net";
@@ -39,7 +39,7 @@ export class TransportContext {
   readonly observer: PeerObserver;
   readonly limits: TransportLimits;
   readonly dialTimeoutMs: number;
-  /** Of every request to a raft path. */
+  /** The headers sent with every request to a Raft path. */
   readonly requestHeaders: string;
   readonly #sockets = new Set<Socket>();
   readonly #unreachable = new Set<bigint>();
@@ -84,7 +84,7 @@ export class TransportContext {
     return this.#sockets.size;
   }
 
-  /** A socket that must be gone before `stop` is done. */
+  /** Registers a socket that must be closed before `stop` resolves. */
   track(socket: Socket): void {
     if (this.#sockets.has(socket) || socket.closed) return;
     this.#sockets.add(socket);
@@ -96,8 +96,8 @@ export class TransportContext {
   }
 
   /**
-   * Messages to this member were lost, or may be where the count is 0; raft learns it at the end of
-   * the turn, once.
+   * Records that messages to member `id` were lost, or may have been if the count is 0. Raft is
+   * notified once, at the end of the event-loop iteration.
    */
   lost(id: bigint, messagesCount: number): void {
     if (this.#isStopped) return;
@@ -123,12 +123,12 @@ export class TransportContext {
     });
   }
 
-  /** A peer says that this member is out of the cluster. */
+  /** Called when a peer reports that this member has been removed from the cluster. */
   removedFromCluster(): void {
     if (!this.#isStopped) this.receiver.removedFromCluster();
   }
 
-  /** Destroys every socket; resolves when the last is gone. */
+  /** Destroys all sockets and resolves when the last has closed. */
   stop(): Promise<void> {
     this.#isStopped = true;
     this.#unreachable.clear();

@@ -1,7 +1,7 @@
 /**
- * What `HttpTransport` is built from: the member's identity, the doors to time, and the ports for
- * TLS, log lines and metrics. All ports are structural, so that neither the logger nor the metrics
- * of the server need this package.
+ * The options of `HttpTransport`: the member's identity, clock and timers, and interfaces for TLS,
+ * logging and metrics. The interfaces are structural, so the server's logger and metrics do not
+ * depend on this package.
  */
 
 import type { Clock, Timers } from "@kvorum/base";
@@ -11,9 +11,9 @@ import type { TransportLimits } from "../limits.ts";
 import type { PeerReceiver } from "../transport-port.ts";
 
 /**
- * TLS options for one new outgoing connection; asked anew for each, so that certificates may be
- * read again. The transport adds host, port, server name; it offers no ALPN unless these do, as
- * Go members do. A throw fails that one attempt.
+ * Returns the TLS options for a new outgoing connection. It is called for each one, so that
+ * certificates can be reloaded. The transport adds the host, port and server name. Like Go members,
+ * it offers no ALPN unless these options do. An exception fails only that attempt.
  */
 export type PeerTlsOptions = () => TlsSettings;
 
@@ -21,7 +21,10 @@ export type PeerLogFields = {
   readonly [name: string]: string | number | boolean | readonly string[] | null;
 };
 
-/** A constant message and its fields; Go's texts and field names where they exist. */
+/**
+ * Logs a constant message with fields. Messages and field names match Go etcd's if it has an
+ * equivalent.
+ */
 export interface PeerLogger {
   debug(message: string, fields: PeerLogFields): void;
   info(message: string, fields: PeerLogFields): void;
@@ -30,29 +33,32 @@ export interface PeerLogger {
 }
 
 /**
- * What happens, for metrics: `etcd_network_*`. Called at most once for each peer, channel and turn
- * of the event loop, never for each message. Must not throw.
+ * Receives events for the `etcd_network_*` metrics. It is called at most once per peer, channel and
+ * event-loop iteration, never per message. Must not throw.
  */
 export interface PeerObserver {
   /** `etcd_network_active_peers`; each change to false also counts as a disconnection. */
   activeChanged(id: bigint, isActive: boolean): void;
   sentBytes(id: bigint, bytes: number): void;
-  /** Id 0 for the link heartbeats of message streams, as etcd counts them. */
+  /** Link heartbeats on message streams are counted under ID 0, as in etcd. */
   receivedBytes(id: bigint, bytes: number): void;
-  /** Messages that were dropped or lost on the way. */
+  /** Reports messages that were dropped or lost in transit. */
   sendFailed(id: bigint, messagesCount: number): void;
   /**
-   * `from` is a member id in hexadecimal for streams, host:port for POSTs, `other` once there have
-   * been many of those.
+   * Reports a receive failure. `from` is a hexadecimal member ID for streams. For POSTs it is
+   * host:port, or `other` once there have been too many distinct addresses.
    */
   receiveFailed(from: string): void;
-  /** Smoothed over the probes so far. Twice for each peer and interval: two kinds of connection. */
+  /**
+   * Reports the smoothed round-trip time. Called twice per peer and interval, once for each kind of
+   * connection.
+   */
   roundTrip(id: bigint, seconds: number): void;
   snapshotSendStarted(id: bigint): void;
   snapshotSendEnded(id: bigint, outcome: "success" | "failure", seconds: number): void;
   /**
-   * `from` is a member id in hexadecimal, or `UNKNOWN_SNAPSHOT_SENDER` where the request cannot be
-   * read or the sender is not known. Each start has one end, each end a start.
+   * `from` is a hexadecimal member ID, or `UNKNOWN_SNAPSHOT_SENDER` if the request is unreadable or
+   * the sender is unknown. Start and end calls are always paired.
    */
   snapshotReceiveStarted(from: string): void;
   snapshotReceiveEnded(from: string, outcome: "success" | "failure", seconds: number): void;
@@ -61,24 +67,26 @@ export interface PeerObserver {
 export interface HttpTransportOptions {
   readonly localId: bigint;
   readonly clusterId: bigint;
-  /** The own advertised peer URLs: peers that do not know this member yet answer there. */
+  /**
+   * This member's advertised peer URLs. Peers that do not know it yet send their responses there.
+   */
   readonly peerUrls: readonly string[];
   /** Full semver, such as "3.7.1". */
   readonly serverVersion: string;
-  /** The lowest cluster version that this server can live in; "3.0.0" unless given. */
+  /** The lowest cluster version that this server supports. Defaults to "3.0.0". */
   readonly minClusterVersion?: string;
-  /** A format of databases that this member takes beside bbolt; null: none. */
+  /** A database format that this member accepts in addition to bbolt, or null for none. */
   readonly snapshotFormat?: string | null;
   readonly receiver: PeerReceiver;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Part of the dial timeout. */
+  /** Added to the dial timeout. */
   readonly electionTimeoutMs: number;
-  /** For https and unixs URLs; null where there are none: dialling such a URL then fails. */
+  /** TLS options for https and unixs URLs. If null, dialing such a URL fails. */
   readonly tls: PeerTlsOptions | null;
-  /** The address that connections to peers come from; null (the default): the system chooses. */
+  /** The source address for peer connections. If null (the default), the OS chooses. */
   readonly localAddress?: string | null;
-  /** Where host names of peers lead; the machine's names unless given. */
+  /** Resolves peer host names. Defaults to the system resolver. */
   readonly names?: AddressBook;
   readonly logger: PeerLogger;
   readonly observer?: PeerObserver | null;

@@ -1,10 +1,9 @@
 /**
- * A peer's URLs, of which one is in use until it fails: then the next one is. Shared by all
- * connections to the peer.
+ * Rotates through a peer's URLs, using each until it fails. Shared by all connections to the peer.
  */
 
 export interface PeerUrl {
-  /** As given. */
+  /** The URL as configured. */
   readonly text: string;
   readonly isTls: boolean;
   /** Host and port, or the path of a socket. */
@@ -15,7 +14,10 @@ export interface PeerUrl {
   readonly authority: string;
 }
 
-/** Null for a text that is no peer URL: scheme http, https, unix or unixs, and an address. */
+/**
+ * Parses a peer URL. Returns null unless it has the scheme http, https, unix or unixs, and an
+ * address.
+ */
 export function parsePeerUrl(text: string): PeerUrl | null {
   const socket = /^unix(s?):\/\/([^\0-\x20\x7f]+)$/.exec(text);
   if (socket !== null) {
@@ -45,12 +47,12 @@ export class UrlRotation {
     this.#next = 0;
   }
 
-  /** The one in use; null where there is none. */
+  /** Returns the current URL, or null if there is none. */
   pick(): PeerUrl | null {
     return this.#urls[this.#next] ?? null;
   }
 
-  /** Moves on, unless another failure of the same URL did already. */
+  /** Advances to the next URL, unless an earlier failure of `url` already did. */
   failed(url: PeerUrl): void {
     if (this.#urls[this.#next] === url) this.#next = (this.#next + 1) % this.#urls.length;
   }

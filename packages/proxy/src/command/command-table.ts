@@ -17,7 +17,7 @@ function list(name: string, usage: string, ...defaultValue: readonly string[]): 
   return { name, type: "list", defaultValue, usage };
 }
 
-/** Where the members are. */
+/** Flags that locate the members. */
 const members: readonly FlagSpec[] = [
   list("endpoints", "members, separated by commas", "127.0.0.1:2379"),
   text("discovery-srv", "domain whose SRV records name the members"),
@@ -107,7 +107,7 @@ export const root: Command = {
   ],
 };
 
-/** The work of commands, loaded when they are called. */
+/** Lazy loaders for the command implementations. */
 export const starts: ReadonlyMap<Command, () => Promise<RunProxy>> = new Map([
   [startGateway, async () => (await import("./start-gateway.ts")).startGateway],
   [startGrpcProxy, async () => (await import("./start-grpc-proxy.ts")).startGrpcProxy],

@@ -1,4 +1,4 @@
-/** What the commands need of the process that runs them. */
+/** The process dependencies of the proxy commands. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Clock, Timers } from "@kvorum/base";
@@ -13,15 +13,20 @@ export interface ProxyProcess {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly listen: Listen;
-  /** Runs the work when the process is told to stop, and ends the process after it. */
+  /**
+   * Registers `work` to run when the process receives a stop signal. The process exits afterwards.
+   */
   readonly onStop: (work: () => Promise<void>) => void;
-  /** Answers a request for a profile; false where the path is none. */
+  /** Serves a profiling request. Returns false if the path is not a profiling path. */
   readonly serveProfile: ServeProfile;
 }
 
 export type ServeProfile = (request: IncomingMessage, response: ServerResponse) => boolean;
 
-/** Serves; resolves with an exit code when that has ended, which a proxy never does well. */
+/**
+ * Runs a proxy. Resolves with an exit code only on failure, because a working proxy serves
+ * indefinitely.
+ */
 export type RunProxy = (
   flags: FlagSet,
   words: readonly string[],

@@ -1,4 +1,4 @@
-/** `etcd gateway ...` and `etcd grpc-proxy ...`, from words to an exit code. */
+/** Parses and runs `etcd gateway ...` and `etcd grpc-proxy ...`. */
 
 import {
   CommandError,
@@ -13,8 +13,9 @@ import { root, starts } from "./command-table.ts";
 import type { ProxyProcess } from "./process-port.ts";
 
 /**
- * Resolves with an exit code; while a proxy serves, it does not.
- * @param words - `gateway` or `grpc-proxy`, and what follows
+ * Resolves with an exit code. Stays pending while a proxy is serving.
+ *
+ * @param words - `gateway` or `grpc-proxy`, followed by its arguments
  */
 export async function run(words: readonly string[], process: ProxyProcess): Promise<number> {
   const { terminal } = process;

@@ -1,4 +1,4 @@
-/** What both commands do with their flags. */
+/** Helpers shared by the gateway and grpc-proxy commands. */
 
 import { readFileSync } from "node:fs";
 import { CommandError, type FlagSet } from "@kvorum/command-line";
@@ -25,7 +25,7 @@ export function readFile(path: string): Uint8Array {
   }
 }
 
-/** @param caFlag - names the authorities for members found by DNS */
+/** @param caFlag - the flag that names the CA file for members discovered through DNS */
 export function sourceOf(flags: FlagSet, caFlag: string): EndpointSource {
   const ca = flags.string(caFlag);
   return {
@@ -37,7 +37,7 @@ export function sourceOf(flags: FlagSet, caFlag: string): EndpointSource {
   };
 }
 
-/** `host:port`; null for what is none. */
+/** Parses `host:port`. Returns null if the address is invalid. */
 export function splitAddress(address: string): { host: string; port: number } | null {
   const match = /^(?:\[([^\]]*)\]|([^:]*)):(\d+)$/.exec(address);
   if (match === null || Number(match[3]) > 65_535) return null;
@@ -55,7 +55,7 @@ const REASONS: { readonly [code: string]: string } = {
   EACCES: "bind: permission denied",
 };
 
-/** As Go words it. */
+/** Converts a listen error to a CommandError with Go's error message. */
 export function listenFailure(address: string, error: unknown): CommandError {
   if (error instanceof CommandError) return error;
   const code = error instanceof Error ? ((error as NodeJS.ErrnoException).code ?? "") : "";
@@ -68,5 +68,5 @@ export function listenFailure(address: string, error: unknown): CommandError {
   );
 }
 
-/** A proxy serves until a signal ends the process. */
+/** Never settles, because a proxy serves until a signal terminates the process. */
 export const forEver = (): Promise<never> => new Promise(() => {});

@@ -12,7 +12,7 @@ export const startGateway: RunProxy = async (flags, words, process) => {
   const log = createLog(process, "info");
   log.info("Running: ", { args: words });
   const source = sourceOf(flags, "trusted-ca-file");
-  /** etcd says what is wrong with addresses on stdout. */
+  /** etcd prints address errors to stdout. */
   const refuse = (text: string): number => {
     terminal.writeOut(text);
     return 1;
@@ -33,7 +33,7 @@ export const startGateway: RunProxy = async (flags, words, process) => {
   if (own === null) return refuse(`failed to resolve listen host: ${listen.host}\n`);
   for (const { host, port, address } of remotes) {
     const resolved = await addressOf(host);
-    // A member that has no address yet may get one.
+    // A member discovered through DNS may become resolvable later.
     if (resolved === null && source.srvDomain === "") {
       return refuse(`failed to resolve endpoint host: ${host}\n`);
     }
@@ -78,7 +78,7 @@ async function addressOf(host: string): Promise<string | null> {
   try {
     return (await lookup(host)).address;
   } catch {
-    // Whoever asks says what it means that there is none.
+    // The caller decides how to handle a failed lookup.
     return null;
   }
 }

@@ -10,7 +10,10 @@ import type { ListenTls, ProxyListener } from "../listening-port.ts";
 import type { RunProxy } from "./process-port.ts";
 import { createLog, forEver, listenFailure, readFile, sourceOf, tellReady } from "./shared.ts";
 
-/** What is announced at most, as by members: more would let one client take all memory. */
+/**
+ * Upper bound on the advertised stream limit, as for members. More would let one client exhaust
+ * memory.
+ */
 const MAX_STREAMS = 10_000;
 
 export const startGrpcProxy: RunProxy = async (flags, _words, process) => {
@@ -59,7 +62,7 @@ export const startGrpcProxy: RunProxy = async (flags, _words, process) => {
     isOrdered: flags.bool("experimental-serializable-ordering"),
     leasingPrefix: flags.string("experimental-leasing-prefix"),
     advertiseClientUrl: flags.string("advertise-client-url"),
-    // The proxy's own certificate need not name the address under which it is asked here.
+    // The proxy's certificate need not cover the address at which the proxy checks itself.
     ownTls: listenTls === null ? null : () => ({ ...ownPair(listenTls), isServerVerified: false }),
     hostName: process.hostName,
     resolverPrefix: flags.string("resolver-prefix"),
@@ -78,14 +81,14 @@ export const startGrpcProxy: RunProxy = async (flags, _words, process) => {
   if (flags.bool("enable-pprof")) serveProfiles(proxy.http, process.serveProfile);
   listener.serve({ http2: proxy.http2, http: proxy.http });
   metrics?.serve({ http2: null, http: proxy.http });
-  // Its place in the list of proxies is given up at once.
+  // On shutdown, deregister from the list of proxies immediately.
   process.onStop(() => proxy.close());
   log.info("started gRPC proxy", { address });
   tellReady(process, log);
   return await forEver();
 };
 
-/** @throws CommandError in etcd's words. */
+/** @throws CommandError with etcd's error message. */
 function checkFlags(flags: FlagSet): void {
   const prefix = flags.string("resolver-prefix");
   const ttl = flags.int("resolver-ttl");
@@ -117,7 +120,11 @@ function tlsVersion(flags: FlagSet, name: string): ListenTls["maxVersion"] {
   );
 }
 
-/** Null: plain. @throws CommandError for files that cannot be used now */
+/**
+ * Returns null for plaintext.
+ *
+ * @throws CommandError if the TLS files are currently unusable.
+ */
 function clusterTls(flags: FlagSet, endpoints: readonly string[]): ReadTls | null {
   const [cert, key, ca] = ["cert", "key", "cacert"].map((name) => flags.string(name)) as [
     string,
@@ -167,7 +174,11 @@ function ownPair({ certFile, keyFile }: ListenTls): Pick<TlsOptions, "cert" | "k
     : { cert: readFile(certFile), key: readFile(keyFile) };
 }
 
-/** Address and whether it is served under TLS. @throws CommandError */
+/**
+ * Returns the metrics address and whether it uses TLS.
+ *
+ * @throws CommandError
+ */
 function metricsAddress(url: string, tls: ListenTls | null): [string, boolean] {
   const match = /^(https?):\/\/([^/]+)\/?$/.exec(url);
   if (match === null) {

@@ -1,6 +1,6 @@
 /**
- * The members behind a proxy as they are now: from a list, from DNS, and, where that is asked for,
- * from the cluster itself. Whoever balances over them is told of each change.
+ * Tracks the endpoints of the members behind a proxy. They come from a static list, from DNS or,
+ * optionally, from the cluster itself. The load balancer is notified of each change.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -11,17 +11,20 @@ import { secureEndpoints } from "./secure-endpoints.ts";
 
 export interface EndpointSource {
   readonly endpoints: readonly string[];
-  /** "" for none; its records then count instead of the list. */
+  /** The domain whose SRV records replace `endpoints`; "" for none. */
   readonly srvDomain: string;
   readonly srvName: string;
-  /** Takes what DNS says without proof. */
+  /** Accepts endpoints from DNS without verifying their TLS certificates. */
   readonly isDiscoveryInsecure: boolean;
-  /** PEM of the authorities that vouch for members found by DNS; null: the system's. */
+  /**
+   * PEM CA certificates for verifying members discovered through DNS; null for the system trust
+   * store.
+   */
   readonly discoveryCa: Uint8Array | null;
   readonly resolveSrv?: ResolveSrv;
 }
 
-/** @throws Error where neither service is known. */
+/** @throws Error if neither SRV service can be resolved. */
 export async function initialEndpoints(
   source: EndpointSource,
   log: Logger,
@@ -43,7 +46,7 @@ export interface FollowerOptions {
   readonly log: Logger;
 }
 
-/** Calls `look` each interval and tells of what it finds, where that is new. */
+/** Polls `look` at each interval and calls `onChange` when the endpoints change. */
 export class EndpointFollower {
   readonly #options: FollowerOptions;
   #current: string;
@@ -70,7 +73,8 @@ export class EndpointFollower {
     const { look, onChange, log } = this.#options;
     try {
       const endpoints = await look();
-      // Members that have not told their URLs yet, or an empty answer of DNS, change nothing.
+      // Ignore an empty result: members may not have published their URLs yet, or DNS returned no
+      // records.
       if (endpoints.length > 0 && keyOf(endpoints) !== this.#current) {
         this.#current = keyOf(endpoints);
         log.info("endpoints changed", { endpoints });
@@ -88,17 +92,17 @@ function keyOf(endpoints: readonly string[]): string {
   return [...endpoints].sort().join(",");
 }
 
-/** The client URLs of all members that may serve. Learners refuse most calls. */
+/** Returns the client URLs of all voting members. Learners reject most calls. */
 export async function memberUrls(client: Client, timeoutMs: number): Promise<readonly string[]> {
   const { members } = await client.unary(cluster.memberList, {}, { timeoutMs });
   return members.filter(({ isLearner }) => !isLearner).flatMap(({ clientURLs }) => clientURLs);
 }
 
-/** What there is to follow, or null: a fixed list stays as it is. */
+/** Starts polling for endpoint changes. Returns null for a static list. */
 export function followEndpoints(options: {
   readonly source: EndpointSource;
   readonly current: readonly string[];
-  /** 0: the cluster is not asked. */
+  /** How often to fetch the member list from the cluster; 0 to disable. */
   readonly syncIntervalMs: number;
   readonly client: Client | null;
   readonly timers: Timers;

@@ -1,6 +1,6 @@
 /**
- * The members that a gateway forwards to, taken in turn. One that does not take a connection is left
- * out until a later try finds it back.
+ * The members that a gateway forwards to, in round-robin order. A member that does not accept a
+ * connection is marked inactive until a later attempt succeeds.
  */
 
 import type { Logger } from "@kvorum/telemetry";
@@ -12,7 +12,7 @@ export interface Remote {
   readonly address: string;
 }
 
-/** @throws Error in etcd's words for what is no `host:port`. */
+/** @throws Error with etcd's error message if the endpoint is not a valid `host:port`. */
 export function parseRemote(endpoint: string): Remote {
   const address = endpoint
     .trim()
@@ -34,7 +34,10 @@ export class Remotes {
     this.#log = log;
   }
 
-  /** Those to try for one connection, in order: the others may be back where no active one is left. */
+  /**
+   * Returns the members to try for one connection, in order. Inactive members come last, because
+   * they may have recovered.
+   */
   candidates(): readonly Remote[] {
     const active = this.#active;
     const start = active.length === 0 ? 0 : this.#next++ % active.length;

@@ -1,6 +1,6 @@
 /**
- * Forwards TCP connections to members without looking into them: TLS and logins stay between client
- * and member. docs/spec/proxies.md 1.
+ * Forwards TCP connections to members without inspecting them, so TLS and authentication are end to
+ * end between client and member. See docs/spec/proxies.md 1.
  */
 
 import { connect, createServer, type Server, type Socket } from "node:net";
@@ -13,7 +13,7 @@ export interface TcpGatewayOptions {
   readonly host: string;
   readonly port: number;
   readonly remotes: Remotes;
-  /** Time between two tries of members that were left out. */
+  /** Delay between attempts to reconnect to inactive members. */
   readonly retryDelayMs: number;
   readonly timers: Timers;
   readonly log: Logger;
@@ -46,7 +46,7 @@ export class TcpGateway {
     return address !== null && typeof address === "object" ? address.port : port;
   }
 
-  /** Ends all connections. */
+  /** Stops listening and closes all connections. */
   close(): void {
     this.#timer?.cancel();
     this.#server.close();
@@ -78,10 +78,11 @@ export class TcpGateway {
 
   #keep(socket: Socket): void {
     this.#sockets.add(socket);
-    // Neither side need ever say anything again: what a dead machine leaves must not pile up.
+    // Both sides may stay idle indefinitely, so TCP keepalive is needed to clean up connections to
+    // dead hosts.
     socket.setKeepAlive(true, GATEWAY_KEEP_ALIVE_MS);
     socket.on("error", () => {
-      // The close event that follows says all that matters.
+      // Handled by the close event that follows.
     });
     socket.on("close", () => this.#sockets.delete(socket));
   }
@@ -123,7 +124,7 @@ function dial({ host, port }: Remote): Promise<Socket> {
   });
 }
 
-/** What one side ends the other ends as well, each direction for itself. */
+/** Pipes two sockets together, propagating a half-close in each direction independently. */
 function join(client: Socket, member: Socket): void {
   client.pipe(member);
   member.pipe(client);

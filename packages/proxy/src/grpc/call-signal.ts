@@ -1,14 +1,14 @@
 import type { CallContext } from "@kvorum/http2";
 
 /**
- * Aborted when a client gives its call up. Has what calls use of an AbortSignal; a real one with its
- * event machinery would take a quarter of the time of a small call.
+ * A minimal AbortSignal that is aborted when the client cancels its call. A real AbortSignal, with
+ * its event dispatch, would take a quarter of the time of a small call.
  */
 export class CallSignal {
   aborted = false;
   #listeners: (() => void)[] = [];
 
-  /** Takes the call's one place for `onCancel`. */
+  /** Creates a signal for `call`. Uses up the call's only `onCancel` handler. */
   static of(call: CallContext): AbortSignal {
     return new CallSignal(call) as unknown as AbortSignal;
   }
@@ -20,7 +20,7 @@ export class CallSignal {
     });
   }
 
-  /** Each listener is called at most once, as there is one event. */
+  /** Each listener is called at most once, because the abort event fires only once. */
   addEventListener(_type: "abort", listener: () => void): void {
     this.#listeners.push(listener);
   }

@@ -1,4 +1,4 @@
-/** Whether calls go through: to the cluster, and through this proxy itself. docs/spec/proxies.md 2.1. */
+/** Health checks for the cluster and for the proxy itself. See docs/spec/proxies.md 2.1. */
 
 import { utf8ToBytes } from "@kvorum/base";
 import { type Client, ClientError, kv, WatchConnection } from "@kvorum/client";
@@ -10,10 +10,12 @@ export interface Health {
 
 const GET_TIMEOUT_MS = 1000;
 const WATCH_TIMEOUT_MS = 3000;
-/** Whether it exists does not matter. */
+/** The key that probes read. It does not need to exist. */
 const PROBE_KEY = utf8ToBytes("a");
 
-/** A read that needs a majority; that it is not permitted shows as much as that it is. */
+/**
+ * Checks the cluster with a quorum read. A permission error also shows that the cluster is healthy.
+ */
 export async function checkCluster(client: Client): Promise<Health> {
   try {
     await client.unary(kv.range, { key: PROBE_KEY }, { timeoutMs: GET_TIMEOUT_MS });
@@ -27,7 +29,7 @@ export async function checkCluster(client: Client): Promise<Health> {
   }
 }
 
-/** @param own - of the address under which clients find this proxy; null where there is none */
+/** @param own - a client for the proxy's advertised address; null if there is none */
 export async function checkProxy(own: Client | null): Promise<Health> {
   if (own === null) return { health: "false", reason: "no connection to proxy" };
   const health = await checkCluster(own);

@@ -1,4 +1,4 @@
-/** What the proxy answers to plain HTTP: metrics and health, the cluster's and its own. */
+/** The proxy's HTTP endpoints: metrics and health, for both the cluster and the proxy. */
 
 import { createServer, type Server } from "node:http";
 import { utf8ToBytes } from "@kvorum/base";
@@ -12,7 +12,7 @@ const METRICS_TIMEOUT_MS = 5000;
 
 export interface PagesOptions {
   readonly client: Client;
-  /** Of this proxy's own advertised address. */
+  /** A client for this proxy's advertised address. */
   readonly own: Client | null;
   readonly tls: ReadTls | null;
   readonly metrics: MetricsRegistry;
@@ -24,7 +24,7 @@ interface PageAnswer {
   readonly body: Uint8Array;
 }
 
-/** The pages, for connections of either version of HTTP. */
+/** Serves the metrics and health endpoints over HTTP/1 and HTTP/2. */
 export class HttpPages {
   readonly #options: PagesOptions;
 
@@ -32,7 +32,7 @@ export class HttpPages {
     this.#options = options;
   }
 
-  /** For HTTP/1; it has no listener of its own. */
+  /** Creates the HTTP/1 server. It does not listen on a port itself. */
   createServer(): Server {
     return createServer((request, response) => {
       void this.#answer(request.method ?? "", request.url ?? "").then((answer) => {
@@ -42,7 +42,7 @@ export class HttpPages {
     });
   }
 
-  /** For HTTP/2. */
+  /** The HTTP/2 request handler. */
   readonly handler: HttpHandler = (call) => {
     void this.#answer(call.method, call.path).then(({ status, headers, body }) => {
       if (call.isOpen) call.respond(status, headers, body);
@@ -97,7 +97,7 @@ function healthAnswer(health: Health): PageAnswer {
   return pageAnswer(status, "application/json", utf8ToBytes(JSON.stringify(health)));
 }
 
-/** Of the first member that answers. */
+/** Returns the metrics of the first member that responds. */
 async function clusterMetrics({ client, tls }: PagesOptions): Promise<PageAnswer> {
   let failure = "there is no endpoint";
   for (const endpoint of client.endpoints) {

@@ -1,17 +1,20 @@
-/** Ranges of keys as requests name them, and the same as intervals of text that can be compared. */
+/** Key ranges as they appear in requests, and their equivalents as comparable string intervals. */
 
 import { bytesToLatin1 } from "@kvorum/base";
 
-/** Keys from `key` up to, not including, `rangeEnd`; as in requests, "" is one key, "\0" all. */
+/**
+ * The keys from `key` (inclusive) to `rangeEnd` (exclusive). As in requests, a `rangeEnd` of ""
+ * selects a single key and "\0" selects all keys from `key` onwards.
+ */
 export interface KeyRange {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
 }
 
-/** In latin1, whose order is that of the bytes. */
+/** A key range as latin1 strings, which sort in byte order. */
 export interface Interval {
   readonly start: string;
-  /** Exclusive; null: to the last key. */
+  /** Exclusive; null if unbounded. */
   readonly end: string | null;
 }
 

@@ -1,4 +1,4 @@
-/** Who answers the calls of the KV service: the cluster, or what stands in front of it. */
+/** The backend that serves KV calls: the cluster, or a layer in front of it. */
 
 import type { CallContext, UnaryCall } from "@kvorum/http2";
 import type { etcdserverpb } from "@kvorum/proto";
@@ -6,13 +6,13 @@ import type { Passage } from "./namespace.ts";
 import { type CallKind, rawMethod, type Upstream } from "./upstream.ts";
 
 export interface KvService {
-  /** An answer that needs no call of the cluster; null where there is none. */
+  /** Returns a response that can be served without calling the cluster, or null. */
   recall(request: etcdserverpb.RangeRequest, call: CallContext): Uint8Array | null;
   /** @throws ClientError */
   call(path: string, request: Uint8Array, call: UnaryCall): Promise<Uint8Array>;
 }
 
-/** The cluster's, with keys as clients see them. */
+/** The cluster's KV service. Takes and returns keys as clients see them. */
 export class ClusterKv implements KvService {
   readonly #upstream: Upstream;
   readonly #passages: ReadonlyMap<string, Passage>;
@@ -30,7 +30,7 @@ export class ClusterKv implements KvService {
     return this.send({ path, kind: path.endsWith("/Range") ? "read" : "write" }, request, call);
   }
 
-  /** @param call - for whom; null: for the proxy itself */
+  /** @param call - the client call to act on behalf of; null for the proxy's own requests */
   async send(
     { path, kind }: { readonly path: string; readonly kind: CallKind },
     request: Uint8Array,

@@ -1,6 +1,6 @@
 /**
- * The KV service of the proxy: answers serializable ranges from what was read a moment ago, and,
- * where that is asked for, never lets a client see an older revision than before.
+ * The proxy's KV service. Serves serializable ranges from a short-lived cache and, if ordering is
+ * enabled, never returns an older revision than a client has already seen.
  */
 
 import { bytesToLatin1, EMPTY_BYTES } from "@kvorum/base";
@@ -15,7 +15,7 @@ import { answering, tokenOf } from "./upstream.ts";
 export interface KvOptions {
   readonly service: KvService;
   readonly cache: RangeCache;
-  /** Of --experimental-serializable-ordering. */
+  /** The value of --experimental-serializable-ordering. */
   readonly isOrdered: boolean;
 }
 
@@ -57,7 +57,9 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
     });
   });
 
-  /** Asks again, and with it another member, while the answer is older than one before. */
+  /**
+   * Retries, each time on another member, while the response is older than a revision already seen.
+   */
   const notOlder = async (
     first: Uint8Array,
     request: Uint8Array,
@@ -71,7 +73,7 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
         seenRevision = Math.max(seenRevision, revision);
         return answer;
       }
-      // The cluster's own answer is never older.
+      // The last attempt is linearizable, so its response cannot be stale.
       const isLast = tries >= MAX_ORDERING_TRIES;
       const next = isLast
         ? pb.encodeRangeRequest({ ...pb.decodeRangeRequest(request), serializable: false })
@@ -81,7 +83,9 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
     }
   };
 
-  /** A write, whose keys are known once it is decoded. */
+  /**
+   * Registers a write method. `keysOf` decodes a request and returns the keys that it may change.
+   */
   const write = (path: string, keysOf: (bytes: Uint8Array) => readonly KeyRange[]): void => {
     routes.unary(path, (view, call) => {
       const bytes = view.slice();
@@ -93,7 +97,7 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
           if (isOrdered) seenRevision = Math.max(seenRevision, headerRevision(answer));
           call.respond(answer);
         } catch (error) {
-          // It may have happened.
+          // The write may have been applied despite the error.
           for (const range of keys) cache.invalidate(range);
           throw error;
         }
@@ -106,7 +110,7 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
   });
   write("/etcdserverpb.KV/DeleteRange", (bytes) => [pb.decodeDeleteRangeRequest(bytes)]);
   write("/etcdserverpb.KV/Txn", (bytes) => writtenKeys(pb.decodeTxnRequest(bytes)));
-  // Ranges of the past are gone then.
+  // Compaction invalidates cached reads of past revisions.
   write("/etcdserverpb.KV/Compact", () => [ALL_KEYS]);
 }
 
@@ -119,7 +123,7 @@ function writtenKeys(txn: pb.TxnRequest): readonly KeyRange[] {
   });
 }
 
-/** Every answer has its header in the same place. */
+/** Returns the header revision of any response. The header is the same field in all of them. */
 function headerRevision(answer: Uint8Array): number {
   return pb.decodeCompactionResponse(answer).header?.revision ?? 0;
 }

@@ -1,6 +1,6 @@
 /**
- * Renewals of leases, from all clients over one stream: those of the same lease that come together,
- * or soon after one another, go to the cluster once.
+ * Multiplexes the lease renewals of all clients over one stream. Renewals of the same lease that
+ * arrive concurrently or in quick succession are coalesced into one request.
  */
 
 import type { Clock, Timers } from "@kvorum/base";
@@ -23,9 +23,9 @@ interface Waiting {
   readonly reject: (error: unknown) => void;
 }
 
-/** Of the clients that share a token. */
+/** Lease renewals for the clients that share an auth token. */
 export class LeaseRenewals {
-  /** Renewals that clients asked for, and those that went to the cluster. */
+  /** The number of renewals requested by clients, and the number sent to the cluster. */
   askedCount = 0;
   sentCount = 0;
   readonly #client: Client;
@@ -44,12 +44,16 @@ export class LeaseRenewals {
     this.#timers = options.timers;
   }
 
-  /** Nobody waits, and nothing is kept. */
+  /** Whether no renewals are pending or cached. */
   get isIdle(): boolean {
     return this.#waiting.size === 0 && this.#recent.size === 0;
   }
 
-  /** A TTL of 0 in the answer: there is no such lease. @throws ClientError */
+  /**
+   * Renews a lease. A TTL of 0 in the response means that the lease does not exist.
+   *
+   * @throws ClientError
+   */
   renew(id: bigint): Promise<Renewal> {
     this.askedCount++;
     const recent = this.#recent.get(id);
@@ -68,7 +72,7 @@ export class LeaseRenewals {
     void this.#stream
       ?.then((stream) => stream.cancel())
       .catch(() => {
-        // It never was open.
+        // The stream never opened.
       });
   }
 
@@ -109,7 +113,10 @@ export class LeaseRenewals {
     if (this.#waiting.size > 0) this.#sendAgain();
   }
 
-  /** A member went away: another one takes the renewals, and all that come during the pause. */
+  /**
+   * After losing a member, resends the pending renewals to another one after a delay, together with
+   * any that arrive in the meantime.
+   */
   #sendAgain(): void {
     const paused = pause(RENEWAL_RETRY_MS, this.#client.closing, this.#timers);
     this.#stream = paused.then(() => this.#open());
@@ -120,7 +127,7 @@ export class LeaseRenewals {
     if (renewal.TTL <= 0) return;
     const receivedMs = this.#clock.monotonicMs();
     this.#recent.set(renewal.ID, renewal);
-    // A lease that lives for a second must not lose half of it here.
+    // Cap the cache time, so that a one-second lease does not lose half of its TTL here.
     const shareMs = Math.min(SHARED_RENEWAL_MS, (renewal.TTL * 1000) / 6);
     this.#timers.after(Math.max(0, receivedMs + shareMs - this.#clock.monotonicMs()), () => {
       if (this.#recent.get(renewal.ID) === renewal) this.#recent.delete(renewal.ID);

@@ -1,4 +1,4 @@
-/** The keep-alive stream of the Lease service; its other calls are passed on as they are. */
+/** The keep-alive stream of the Lease service. The other Lease calls are forwarded unchanged. */
 
 import type { Clock, Timers } from "@kvorum/base";
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";

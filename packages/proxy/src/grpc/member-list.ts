@@ -1,4 +1,4 @@
-/** The members that clients see through a proxy: the proxies themselves. */
+/** The proxy's MemberList, which reports the proxies themselves as the members. */
 
 import type { GrpcRoutes } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
@@ -11,7 +11,7 @@ export function registerMemberList(
   routes: GrpcRoutes,
   options: {
     readonly upstream: Upstream;
-    /** Null: the cluster's members are shown. */
+    /** This proxy's record. If null, the cluster's members are listed instead. */
     readonly own: ProxyRecord | null;
     readonly registration: Registration | null;
   },

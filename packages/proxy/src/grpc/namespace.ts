@@ -1,6 +1,6 @@
 /**
- * A prefix that clients do not see: put in front of every key that they send, taken off every key
- * that they get. Without one, requests and answers stay as they are.
+ * A key prefix that is hidden from clients. It is prepended to every key in requests and stripped
+ * from every key in responses. Without a prefix, messages are unchanged.
  */
 
 import { concatBytes, EMPTY_BYTES, equalBytes } from "@kvorum/base";
@@ -8,7 +8,7 @@ import { etcdserverpb as pb, v3electionpb, v3lockpb } from "@kvorum/proto";
 
 type Transform = (bytes: Uint8Array) => Uint8Array;
 
-/** How the messages of one method change on their way. */
+/** The request and response transforms of one method. */
 export interface Passage {
   readonly request: Transform;
   readonly answer: Transform;
@@ -20,7 +20,7 @@ interface WithKey {
 
 export class Namespace {
   readonly #prefix: Uint8Array;
-  /** The first key behind all that begin with the prefix; [0] where there is none. */
+  /** The first key after all keys with the prefix; [0] if there is none. */
   readonly #end: Uint8Array;
 
   constructor(prefix: Uint8Array) {
@@ -36,7 +36,7 @@ export class Namespace {
     return concatBytes([this.#prefix, key]);
   }
 
-  /** An empty key is the cluster's to refuse: with the prefix it would be one. */
+  /** Leaves an empty key empty so that the cluster rejects it; the prefix would make it valid. */
   #addToKey(key: Uint8Array): Uint8Array {
     return key.length === 0 ? key : this.add(key);
   }
@@ -45,18 +45,24 @@ export class Namespace {
     return key.subarray(this.#prefix.length);
   }
 
-  /** Keys of others may hang on the same lease. */
+  /**
+   * Whether `key` is in this namespace. Keys from other namespaces may be attached to the same
+   * lease.
+   */
   #has(key: Uint8Array): boolean {
     return equalBytes(key.subarray(0, this.#prefix.length), this.#prefix);
   }
 
-  /** An end of [0] means all keys from the first on: here, all of the namespace. */
+  /** Prefixes a range end. [0], which means unbounded, becomes the end of the namespace. */
   addToEnd(rangeEnd: Uint8Array): Uint8Array {
     if (rangeEnd.length === 0) return rangeEnd;
     return rangeEnd.length === 1 && rangeEnd[0] === 0 ? this.#end : this.add(rangeEnd);
   }
 
-  /** By method path, for those whose messages hold keys; watches are changed where they are shared. */
+  /**
+   * Returns the transforms for methods whose messages contain keys, by method path. Watches are
+   * translated by the code that coalesces them.
+   */
   passages(): ReadonlyMap<string, Passage> {
     const answerWith =
       <Answer>(
@@ -228,7 +234,7 @@ export class Namespace {
   }
 
   #range(request: { key: Uint8Array; rangeEnd: Uint8Array }): void {
-    // Refused whatever its end.
+    // The cluster rejects an empty key regardless of the range end.
     if (request.key.length === 0) return;
     request.key = this.add(request.key);
     request.rangeEnd = this.addToEnd(request.rangeEnd);

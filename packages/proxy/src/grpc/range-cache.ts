@@ -1,6 +1,6 @@
 /**
- * Answers to ranges, for clients that take what a member has (`serializable`): kept for a moment,
- * dropped at once when a write to one of their keys comes through this proxy.
+ * A short-lived cache of Range responses for `serializable` reads. An entry is invalidated as soon
+ * as a write to one of its keys passes through this proxy.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -12,7 +12,10 @@ interface Answer extends Interval {
   readonly untilMs: number;
 }
 
-/** A range that is being read: a write meanwhile makes its answer one that must not be kept. */
+/**
+ * An in-flight range read. A concurrent write marks it as outdated, so that its response is not
+ * cached.
+ */
 export interface PendingRead extends Interval {
   readonly id: string;
   isOutdated: boolean;
@@ -22,7 +25,7 @@ export class RangeCache {
   hitsCount = 0;
   missesCount = 0;
   readonly #clock: Clock;
-  /** In the order of their last use. */
+  /** In LRU order. */
   readonly #answers = new Map<string, Answer>();
   readonly #reads = new Set<PendingRead>();
 
@@ -34,7 +37,7 @@ export class RangeCache {
     return this.#answers.size;
   }
 
-  /** @param id - tells equal requests of clients with equal rights */
+  /** @param id - identifies identical requests from clients with the same permissions */
   get(id: string): Uint8Array | null {
     const answer = this.#answers.get(id);
     if (answer !== undefined) {
@@ -49,14 +52,14 @@ export class RangeCache {
     return null;
   }
 
-  /** Must be ended with `finish`. */
+  /** Registers an in-flight read. The caller must call `finish` afterwards. */
   begin(id: string, range: KeyRange): PendingRead {
     const read = { id, ...intervalOf(range), isOutdated: false };
     this.#reads.add(read);
     return read;
   }
 
-  /** @param bytes - null where there is no answer */
+  /** @param bytes - the response; null if the read failed */
   finish(read: PendingRead, bytes: Uint8Array | null): void {
     this.#reads.delete(read);
     if (bytes === null || read.isOutdated || bytes.length > MAX_CACHED_ANSWER_BYTES) return;
@@ -75,7 +78,9 @@ export class RangeCache {
     }
   }
 
-  /** To be called when the write has been answered: until then old values may still be read. */
+  /**
+   * Call this after the write's response arrives, because reads may return old values until then.
+   */
   invalidate(range: KeyRange): void {
     if (this.#answers.size === 0 && this.#reads.size === 0) return;
     const written = intervalOf(range);

@@ -1,7 +1,7 @@
 /**
- * Proxies that tell of themselves in the cluster, so that clients which ask one for the members get
- * the proxies: `<prefix>/<advertised URL>` within the namespace, bound to a lease that lives as long as
- * the proxy.
+ * Registers proxies in the cluster, so that a MemberList request to one proxy returns all of them.
+ * The key is `<prefix>/<advertised URL>` within the namespace, attached to a lease that the proxy
+ * keeps alive.
  */
 
 import { bytesToUtf8, type Timers, utf8ToBytes } from "@kvorum/base";
@@ -41,7 +41,10 @@ export class Registration {
     this.#timers = options.timers;
   }
 
-  /** Keeps the record there until close(); again with another lease when one is lost. */
+  /**
+   * Keeps the proxy registered until close(). Registers again with a new lease if the lease is
+   * lost.
+   */
   async hold(own: ProxyRecord, ttlSeconds: number): Promise<void> {
     while (!this.#isClosed) {
       let session: LeaseSession | null = null;
@@ -63,9 +66,9 @@ export class Registration {
         if (!(error instanceof ClientError)) throw error;
         if (this.#isClosed) return;
         this.#log.warn("failed to register", { error: error.message });
-        // The next try has a lease of its own, and this one would be kept alive for nothing.
+        // The next attempt creates a new lease, so do not keep this one alive.
         await session?.close({ timeoutMs: RETRY_MS }).catch(() => {
-          // It runs out: nobody renews it any more.
+          // The lease is no longer renewed and will expire.
         });
       }
       await new Promise<void>((resolve) => {
@@ -74,11 +77,15 @@ export class Registration {
     }
   }
 
-  /** All proxies that are registered now. @throws ClientError */
+  /**
+   * Returns all currently registered proxies.
+   *
+   * @throws ClientError
+   */
   async list(): Promise<readonly ProxyRecord[]> {
     const { kvs } = await this.#client.unary(kv.range, {
       key: this.#key("/"),
-      // The next character behind the slash.
+      // `0` is the character that follows `/`.
       rangeEnd: this.#key("0"),
     });
     return kvs.flatMap(({ value }) => parseRecord(bytesToUtf8(value)));
@@ -88,19 +95,19 @@ export class Registration {
     return this.#namespace.add(utf8ToBytes(`${this.#prefix}${end}`));
   }
 
-  /** Takes the record out. */
+  /** Deregisters the proxy. */
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#session?.close({ timeoutMs: RETRY_MS });
   }
 }
 
-/** As Go's naming library writes it. */
+/** Encodes a record in the format of Go's naming library. */
 function recordText({ name, clientUrl }: ProxyRecord): string {
   return JSON.stringify({ Op: 0, Addr: clientUrl, Metadata: JSON.stringify({ name }) });
 }
 
-/** None for what somebody else put there. */
+/** Returns an empty array if the value is not a proxy record. */
 function parseRecord(text: string): readonly ProxyRecord[] {
   try {
     const { Addr: clientUrl, Metadata: metadata } = JSON.parse(text) as {

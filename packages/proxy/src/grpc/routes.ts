@@ -1,18 +1,18 @@
-/** Every method of the v3 API behind the proxy. What is not special here is passed on as it is. */
+/** Routes for all v3 API methods. Methods without special handling are forwarded unchanged. */
 
 import { auth, cluster, kv, lease, type Method, maintenance } from "@kvorum/client";
 import type { GrpcRoutes } from "@kvorum/http2";
 import type { Passage } from "./namespace.ts";
 import { answering, type CallKind, rawMethod, type Upstream } from "./upstream.ts";
 
-/** Methods that have their own registration: kv.ts, lease.ts, member-list.ts. */
+/** Methods that are registered separately, in kv.ts, lease.ts and member-list.ts. */
 const SPECIAL: ReadonlySet<string> = new Set(
   [kv.range, kv.put, kv.deleteRange, kv.txn, kv.compact, lease.keepAlive, cluster.memberList].map(
     ({ path }) => path,
   ),
 );
 
-/** One request, many answers. */
+/** Server-streaming methods. */
 const STREAMS: readonly string[] = [
   kv.rangeStream.path,
   maintenance.snapshot.path,
@@ -30,12 +30,12 @@ const OTHERS: readonly (readonly [string, CallKind])[] = [
   ["/grpc.health.v1.Health/Check", "read"],
 ];
 
-/** Whose writes put or delete keys, or decide who may read them. */
+/** Path prefixes of methods whose writes put or delete keys, or change read permissions. */
 const CHANGING: readonly string[] = [
   ...[lease.revoke.path, "/etcdserverpb.Auth/", "/v3lockpb.Lock/", "/v3electionpb.Election/"],
 ];
 
-/** @param changed - called after each call that may change what reads find, also where it failed */
+/** @param changed - called after each call that may affect read results, even if the call failed */
 export function registerOthers(
   routes: GrpcRoutes,
   upstream: Upstream,

@@ -1,4 +1,4 @@
-/** Calls passed on to the cluster: as bytes, for the client that makes them. */
+/** Forwards calls to the cluster as raw bytes, on behalf of the calling client. */
 
 import { type Client, ClientError, type Method } from "@kvorum/client";
 import type { CallContext, StreamCall, UnaryCall } from "@kvorum/http2";
@@ -6,12 +6,12 @@ import { GrpcStatus } from "@kvorum/proto";
 import { OWN_CALL_TIMEOUT_MS } from "../limits.ts";
 import { CallSignal } from "./call-signal.ts";
 
-/** May a call be sent again whose answer was lost? */
+/** Determines whether a call may be retried if its response was lost. */
 export type CallKind = "read" | "write";
 
 type RawMethod = Method<Uint8Array, Uint8Array>;
 
-/** A method whose messages stay as they are. */
+/** Returns a method descriptor that passes messages through as raw bytes. */
 export function rawMethod(path: string, kind: CallKind): RawMethod {
   return {
     path,
@@ -21,7 +21,7 @@ export function rawMethod(path: string, kind: CallKind): RawMethod {
   };
 }
 
-/** Whose call it is: the token that it brought, "" for none. */
+/** Returns the call's auth token, or "" if it has none. */
 export function tokenOf(call: CallContext): string {
   return call.metadata("token") ?? call.metadata("authorization") ?? "";
 }
@@ -37,7 +37,11 @@ export class Upstream {
     this.client = client;
   }
 
-  /** Makes the call for the one who made `call`, and ends with it. @throws ClientError */
+  /**
+   * Makes a unary call on behalf of `call`, and cancels it if `call` is cancelled.
+   *
+   * @throws ClientError
+   */
   async unary(method: RawMethod, request: Uint8Array, call: CallContext): Promise<Uint8Array> {
     return await this.client.unary(method, request as never, {
       timeoutMs: call.deadlineMs,
@@ -52,7 +56,7 @@ export class Upstream {
     return await this.client.unary(method, request as never, { timeoutMs: OWN_CALL_TIMEOUT_MS });
   }
 
-  /** Passes one request on and the answers back, as fast as the client takes them. */
+  /** Forwards a server-streaming call, respecting backpressure from the client. */
   async stream(
     method: RawMethod,
     request: Uint8Array,
@@ -89,7 +93,7 @@ export class Upstream {
   }
 }
 
-/** Runs what answers a call, which ends as the cluster ended ours where that fails. */
+/** Runs `work` to serve a call. If the upstream call fails, fails `call` with the same status. */
 export function answering(call: UnaryCall | StreamCall, work: () => Promise<void>): void {
   work().catch((error: unknown) => {
     if (!call.isOpen) return;

@@ -1,20 +1,20 @@
 /**
- * A client that speaks HTTP/2, as all gRPC clients do, gets a connection to one member as it is. When
- * the member goes, the client connects again and gets another.
+ * Tunnels each HTTP/2 connection, which all gRPC clients use, unmodified to one member. If that
+ * member disconnects, the client reconnects and is routed to another.
  */
 
 import { connect as connectPlain, type Socket } from "node:net";
 import { connectTls, type TlsSettings } from "@kvorum/net";
 import type { MemberEndpoints } from "./member-endpoints.ts";
 
-/** Silence on a connection to a member after which the system asks whether it is there. */
+/** Idle time on a connection to a member before the OS sends TCP keepalive probes. */
 const KEEP_ALIVE_MS = 30_000;
 
 export interface GrpcTunnelOptions {
   readonly endpoints: MemberEndpoints;
-  /** For one new connection. */
+  /** Returns the TLS settings for a new connection. */
   readonly tls: () => TlsSettings;
-  /** 0: none. */
+  /** 0 for no timeout. */
   readonly dialTimeoutMs: number;
 }
 
@@ -26,7 +26,7 @@ export class GrpcTunnel {
     this.#options = options;
   }
 
-  /** @param seen - bytes that were read of it already */
+  /** @param seen - bytes that were already read from the socket */
   accept(client: Socket, seen: Uint8Array | null): void {
     client.pause();
     if (seen !== null) client.unshift(seen);
@@ -66,10 +66,11 @@ export class GrpcTunnel {
       isRefused = code?.includes("_ALERT_") ?? false;
     });
     member.on("close", () => {
-      // A client that gives up says nothing about the member.
+      // A client disconnect does not mean that the member has failed.
       if (isConnected || client.destroyed) client.destroy();
       else {
-        // A member that refuses the tunnel, as for want of a certificate, may still take requests.
+        // A member that rejects the tunnel, for example for a missing certificate, may still accept
+        // HTTP requests.
         if (!isRefused) endpoints.fail(url);
         this.#connect(client, others);
       }

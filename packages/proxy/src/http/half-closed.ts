@@ -1,7 +1,7 @@
 /**
- * Clients that end their side of the connection behind a request still get its answer, as a write may
- * have been carried out. One that is gone looks the same, so answers that wait for what others do end
- * with the client's side.
+ * Clients that half-close the connection after a request still get the response, because a write
+ * may have been applied. A half-close looks like a disconnect, so requests that wait for other
+ * clients are cancelled when the client closes its side.
  */
 
 import type { Server } from "node:http";

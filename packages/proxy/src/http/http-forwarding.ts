@@ -11,13 +11,13 @@ import type { MemberEndpoints } from "./member-endpoints.ts";
 import type { MemberTls } from "./member-tls.ts";
 import type { ProxyMetrics } from "./proxy-metrics.ts";
 
-/** About the connection, not the request. */
+/** Hop-by-hop headers, which apply to the connection and are not forwarded. */
 const hopHeaders: ReadonlySet<string> = new Set([
   ...["connection", "keep-alive", "proxy-authenticate", "proxy-authorization"],
   ...["te", "trailers", "transfer-encoding", "upgrade"],
 ]);
 
-/** A timeout of 0 does not apply. */
+/** A value of 0 disables the timeout. */
 export interface ForwardingTimeouts {
   readonly dialTimeoutMs: number;
   readonly writeTimeoutMs: number;
@@ -26,7 +26,7 @@ export interface ForwardingTimeouts {
 
 export interface ForwardingOptions {
   readonly endpoints: MemberEndpoints;
-  /** For one new connection. */
+  /** Returns the TLS settings for a new connection. */
   readonly tls: () => MemberTls;
   readonly times: ForwardingTimeouts;
   readonly metrics: ProxyMetrics;
@@ -66,7 +66,7 @@ export class HttpForwarding {
     if (response.destroyed) return;
     for (const url of urls) {
       const isAnswered = await this.#send(url, { request, response, body });
-      // Whoever gives up says nothing about the member.
+      // A client disconnect does not mean that the member has failed.
       if (isAnswered || response.destroyed) return;
       endpoints.fail(url);
       metrics.dropped(method, "failed_sending_request");
@@ -120,8 +120,8 @@ export class HttpForwarding {
 }
 
 /**
- * Path and query of a request's target, as they are. A target may be a whole URL, or begin like one
- * without a scheme: whom it names does not count.
+ * Returns the path and query of a request target, unmodified. A target may be an absolute URL, or
+ * look like a URL without a scheme; it never determines the host.
  */
 function pathOf(target: string): string {
   const path = target.replace(/^[a-z][a-z\d+.-]*:\/\/[^/?#]*/i, "");

@@ -1,12 +1,12 @@
-/** Bounds of the proxy. Sizes are bytes, times milliseconds. */
+/** Limits of the HTTP proxy. Sizes are in bytes and durations in milliseconds. */
 
-/** Clients connected at one time; further ones are closed at accept. */
+/** Maximum number of concurrent client connections. Further connections are closed on accept. */
 export const MAX_CONNECTIONS = 10_000;
-/** Body of one request, which is held until a member has taken it. */
+/** Maximum size of a request body, which is buffered until a member accepts the request. */
 export const MAX_BODY_BYTES = 16 << 20;
-/** Connections kept open towards each member. */
+/** Maximum number of idle connections kept open to each member. */
 export const MAX_IDLE_CONNECTIONS = 128;
-/** Between looks for the members while none is known. */
+/** Refresh interval for the member list while no member is known. */
 export const EMPTY_REFRESH_MS = 1000;
-/** For each member that is asked for the others. */
+/** Timeout for each member-list request. */
 export const MEMBERS_TIMEOUT_MS = 2000;

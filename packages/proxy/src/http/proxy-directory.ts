@@ -1,12 +1,12 @@
 /**
- * What a proxy remembers of the cluster, `proxy/cluster` in its data directory: the members' peer
- * URLs as it last saw them, which count more than its settings after a restart.
+ * The proxy's persistent state, `proxy/cluster` in its data directory. It stores the last known
+ * peer URLs of the members, which take precedence over the configuration after a restart.
  */
 
 import { mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** A process lived here as a proxy, and never as a member. */
+/** Whether the data directory has been used by a proxy and never by a member. */
 export function isProxyDirectory(dataDir: string): boolean {
   let names: readonly string[];
   try {
@@ -17,7 +17,11 @@ export function isProxyDirectory(dataDir: string): boolean {
   return names.includes("proxy") && !names.includes("member");
 }
 
-/** Null where nothing is remembered. @throws Error where the file cannot be understood. */
+/**
+ * Returns the stored peer URLs, or null if there are none.
+ *
+ * @throws Error if the file is malformed.
+ */
 export function readPeerUrls(dataDir: string): readonly string[] | null {
   const path = pathOf(dataDir);
   let text: string;
@@ -27,13 +31,13 @@ export function readPeerUrls(dataDir: string): readonly string[] | null {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
     throw error;
   }
-  // As a power failure can leave it.
+  // A power failure can leave the file empty.
   if (text === "") return null;
   let urls: unknown;
   try {
     urls = (JSON.parse(text) as { PeerURLs?: unknown } | null)?.PeerURLs;
   } catch {
-    // Told below.
+    // Reported below.
   }
   if (!Array.isArray(urls) || urls.some((url) => typeof url !== "string")) {
     throw new Error(`${path} does not hold the peer URLs of a cluster`);

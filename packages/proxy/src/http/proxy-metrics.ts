@@ -51,7 +51,7 @@ export class ProxyMetrics {
     this.#dropped.child(method, reason).increment();
   }
 
-  /** The page in the text format. */
+  /** Returns the metrics in the Prometheus text format. */
   expose(): string {
     return this.#registry.expose();
   }

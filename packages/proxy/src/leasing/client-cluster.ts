@@ -1,4 +1,4 @@
-/** The cluster behind a client, with the keys of the proxy's namespace. */
+/** Implements LeasingCluster on top of a Client, with keys in the proxy's namespace. */
 
 import {
   type Client,
@@ -58,7 +58,7 @@ export class ClientCluster implements LeasingCluster {
   }
 
   watch(keys: KeyRange, startRevision: number): RecordWatch {
-    // A member without a leader would tell nothing.
+    // A member without a leader would deliver no events.
     const options = {
       requireLeader: true,
       waitsForLeader: true,

@@ -1,4 +1,4 @@
-/** Writers that wait until the owners of keys have left. */
+/** Lets writers wait until the owners of keys have released them. */
 
 import type { Timers } from "@kvorum/base";
 
@@ -6,7 +6,10 @@ interface Listener {
   readonly left: (name: string) => void;
 }
 
-/** Ends when all these are free, or after the time: a departure may go unheard. */
+/**
+ * Resolves when all `names` are released, or after `timeoutMs`, because a release notification may
+ * be missed.
+ */
 export type WaitForDepartures = (names: readonly string[], timeoutMs: number) => Promise<void>;
 
 export class Departures {
@@ -17,12 +20,12 @@ export class Departures {
     this.#timers = timers;
   }
 
-  /** The record of a key was deleted. */
+  /** Notifies waiters that a key's ownership record was deleted. */
   left(name: string): void {
     for (const listener of this.#listeners) listener.left(name);
   }
 
-  /** Owners that leave during `work` count for its waits. */
+  /** Runs `work`. Its waits take into account every key released since `work` started. */
   async during(work: (wait: WaitForDepartures) => Promise<void>): Promise<void> {
     const gone = new Set<string>();
     let changed = (): void => {};

@@ -1,4 +1,7 @@
-/** Keys that are given up, until the cluster has deleted their records. Many go in one request. */
+/**
+ * Tracks released keys until the cluster has deleted their ownership records. Deletions are
+ * batched.
+ */
 
 import type { Timers } from "@kvorum/base";
 import { ClientError } from "@kvorum/client";
@@ -12,7 +15,10 @@ export class GivenUpKeys {
   #records = new Map<string, number>();
   #isRunning = false;
 
-  /** @param release - deletes those records; throws a ClientError where that is not certain. */
+  /**
+   * @param release - deletes the given records; throws a ClientError if the deletion is not
+   *   confirmed.
+   */
   constructor(options: {
     readonly timers: Timers;
     readonly release: (records: readonly OwnRecord[]) => Promise<void>;
@@ -26,14 +32,14 @@ export class GivenUpKeys {
   }
 
   add(name: string, createRevision: number): void {
-    // Of two, only the later one can still be there.
+    // Of two records for the same key, only the newer one can still exist.
     this.#records.set(name, Math.max(createRevision, this.#records.get(name) ?? 0));
     if (this.#isRunning) return;
     this.#isRunning = true;
     void this.#run();
   }
 
-  /** The records have gone with their lease. */
+  /** Drops the pending records, which were deleted together with their lease. */
   clear(): void {
     this.#records = new Map();
   }

@@ -1,21 +1,21 @@
-/** What requests write: the keys that they might change, and what a key is like once they have. */
+/** Computes the keys that a request may write, and the state of a key after the write. */
 
 import { bytesToLatin1 } from "@kvorum/base";
 import type { mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { contains, type Interval, intervalOf } from "../grpc/key-range.ts";
 
-/** Keys by name: latin1 text of their bytes. */
+/** The keys that a request may write. A key's name is its bytes as a latin1 string. */
 export interface WrittenKeys {
   readonly names: ReadonlySet<string>;
   readonly ranges: readonly Interval[];
 }
 
-/** One write that was carried out. */
+/** A write that was applied. */
 export type KeyChange =
   | { readonly name: string; readonly put: pb.PutRequest }
   | { readonly deleted: Interval };
 
-/** All that operations could write, whatever branches their transactions take. */
+/** Returns all keys that `operations` could write, on any branch of their transactions. */
 export function writtenKeys(operations: readonly pb.RequestOp[]): WrittenKeys {
   const names = new Set<string>();
   const ranges: Interval[] = [];
@@ -31,7 +31,7 @@ export function writtenKeys(operations: readonly pb.RequestOp[]): WrittenKeys {
   return { names, ranges };
 }
 
-/** What was written, in order. */
+/** Returns the writes that were applied, in order. */
 export function changesOf(
   operations: readonly pb.RequestOp[],
   answers: readonly pb.ResponseOp[],
@@ -45,7 +45,7 @@ export function changesOf(
   });
 }
 
-/** A key after changes of one revision; null: absent. */
+/** Returns a key's state after the changes of one revision, or null if the key does not exist. */
 export function changedKey(
   name: string,
   before: mvccpb.KeyValue | null,

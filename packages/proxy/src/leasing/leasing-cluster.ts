@@ -1,19 +1,22 @@
-/** What the owner of keys needs of the cluster. */
+/** The cluster operations that the leasing layer needs. */
 
 import { kv, type Method, type WatchResponse } from "@kvorum/client";
 import type { CallContext } from "@kvorum/http2";
 import type { Init } from "@kvorum/proto";
 import type { KeyRange } from "../grpc/key-range.ts";
 
-/** For what may be sent again when its answer was lost: it finds its own effect. */
+/**
+ * The Txn method for idempotent transactions, which detect their own effect and may be retried if
+ * the response was lost.
+ */
 export const REPEATABLE_TXN = { ...kv.txn, kind: "read" } as const;
 
 export interface LeasingCluster {
   /**
-   * A call of the KV service, with keys as clients see them. It is sent again when its answer was
-   * lost, if the method is a read.
+   * Calls the KV service, with keys as clients see them. Read methods are retried if the response
+   * was lost.
    *
-   * @param call - whose rights and patience count; null: the proxy's own
+   * @param call - the client call whose permissions and deadline apply; null for the proxy's own
    * @throws ClientError
    */
   kv<Request, Answer>(
@@ -23,21 +26,30 @@ export interface LeasingCluster {
   ): Promise<Answer>;
   /** @throws ClientError */
   grantLease(ttlSeconds: number): Promise<{ readonly id: bigint; readonly ttlSeconds: number }>;
-  /** Its life in seconds from now on; 0: it is gone. @throws ClientError */
+  /**
+   * Renews a lease and returns its TTL in seconds, or 0 if the lease no longer exists.
+   *
+   * @throws ClientError
+   */
   renewLease(id: bigint): Promise<number>;
-  /** Deletes what hangs on it. @throws ClientError */
+  /**
+   * Revokes a lease, which deletes the keys attached to it.
+   *
+   * @throws ClientError
+   */
   revokeLease(id: bigint): Promise<void>;
   /**
-   * Responses beginning with the one that says that the watch was created. Ends when the cluster ends
-   * it. @throws ClientError
+   * Watches `keys`. The first response confirms that the watch was created. Iteration finishes when
+   * the cluster cancels the watch.
    *
-   * @param startRevision - 0: from now on
+   * @param startRevision - 0 to start at the current revision
+   * @throws ClientError
    */
   watch(keys: KeyRange, startRevision: number): RecordWatch;
 }
 
 export interface RecordWatch extends AsyncIterable<WatchResponse> {
-  /** Asks for a response, also when there is nothing to tell. */
+  /** Requests a progress notification, which is sent even if there are no events. */
   requestProgress(): void;
   cancel(): void;
 }

@@ -1,6 +1,7 @@
 /**
- * The KV service of a proxy that owns keys: what it owns it answers itself, and it writes only what
- * nobody else owns. All clients that write through such proxies with the same prefix see one history.
+ * The KV service of a leasing proxy. It serves reads of the keys it owns locally, and writes only
+ * keys that no other proxy owns. All clients that write through leasing proxies with the same
+ * prefix see a single history.
  */
 
 import { bytesToLatin1, type Clock, concatBytes, EMPTY_BYTES, type Timers } from "@kvorum/base";
@@ -20,20 +21,22 @@ import { OwnershipRecords } from "./ownership-records.ts";
 import { RecordListener } from "./record-listener.ts";
 import { RightOfWay } from "./right-of-way.ts";
 
-/** The type of an event; the other is a deletion. */
+/** The PUT event type. The only other type is DELETE. */
 const PUT = 0;
 
 export interface LeasingKvOptions {
   readonly prefix: string;
   readonly cluster: LeasingCluster;
-  /** Passes calls on as they are. */
+  /** Forwards calls unchanged. */
   readonly direct: KvService;
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Logger;
 }
 
-/** A write as operations of a transaction, and back. */
+/**
+ * A write expressed as transaction operations, with an encoder for the original method's response.
+ */
 interface Write {
   readonly operations: readonly pb.RequestOp[];
   readonly encodeAnswer: (
@@ -47,7 +50,7 @@ interface Found extends KnownKey {
 }
 
 export class LeasingKv implements KvService {
-  /** Answers that needed no call. */
+  /** The number of responses served without calling the cluster. */
   answersCount = 0;
   readonly #options: LeasingKvOptions;
   readonly #records: OwnershipRecords;
@@ -56,9 +59,12 @@ export class LeasingKv implements KvService {
   readonly #givenUp: GivenUpKeys;
   readonly #rightOfWay: RightOfWay;
   readonly #listener: RecordListener;
-  /** Of the latest revision that was seen: what is owned is the same there. */
+  /**
+   * The header of the latest revision seen. The cached state of owned keys is valid at that
+   * revision.
+   */
   #header: pb.ResponseHeader = pb.createResponseHeader();
-  /** The beginning of any answer with it. */
+  /** The encoded header, which is prepended to locally served responses. */
   #encodedHeader: Uint8Array = EMPTY_BYTES;
 
   constructor(options: LeasingKvOptions) {
@@ -103,13 +109,13 @@ export class LeasingKv implements KvService {
     return this.#keys.size;
   }
 
-  /** Begins to own keys. */
+  /** Starts the session and the watch that key ownership requires. */
   start(): void {
     void this.#session.run();
     void this.#listener.run();
   }
 
-  /** Gives everything up. */
+  /** Releases all owned keys. */
   async close(): Promise<void> {
     this.#listener.close();
     await this.#session.close();
@@ -150,7 +156,7 @@ export class LeasingKv implements KvService {
 
   async #pass(path: string, request: Uint8Array, call: UnaryCall): Promise<Uint8Array> {
     const answer = await this.#options.direct.call(path, request, call);
-    // Every answer has its header in the same place.
+    // The header is the same field in every response.
     this.#see(pb.decodeCompactionResponse(answer).header);
     return answer;
   }
@@ -161,7 +167,10 @@ export class LeasingKv implements KvService {
     this.#encodedHeader = pb.encodeRangeResponse({ header });
   }
 
-  /** Only the cluster knows what a caller with a name may read. */
+  /**
+   * Calls with an auth token are never served locally, because only the cluster knows their
+   * permissions.
+   */
   #mayRecall(call: CallContext): boolean {
     return this.#session.isAlive && tokenOf(call) === "";
   }
@@ -202,7 +211,10 @@ export class LeasingKv implements KvService {
     return { header, kv: found };
   };
 
-  /** Reads a key and owns it, if nobody else does. Null: it was not even read. */
+  /**
+   * Reads a key and acquires it if no other proxy owns it. Returns null if the read did not happen
+   * either.
+   */
   readonly #acquire = async (
     read: PendingRead,
     key: Uint8Array,
@@ -219,7 +231,7 @@ export class LeasingKv implements KvService {
     } catch (error) {
       const isRefused = error instanceof ClientError && error.outcome === "did not happen";
       if (!isRefused || !call.isOpen) throw error;
-      // A cluster without room, for one, still answers those who only read.
+      // The cluster may still serve plain reads, for example when it is out of space.
       this.#keys.decline(read.name);
       if (error.code === "LeaseNotFound" && lease === this.#session.lease) {
         await this.#session.restart();
@@ -237,13 +249,14 @@ export class LeasingKv implements KvService {
         return this.#keys.find(name);
       };
       const answer = answerTxn(requestTxn, find, this.#header);
-      // Without a key it asks how far the cluster is.
+      // A transaction without keys queries the cluster's current revision, so forward it.
       if (answer !== null && foundCount > 0) {
         this.answersCount++;
         return pb.encodeTxnResponse(answer);
       }
     }
-    // One within another counts for both against the cluster's limit, so that is spared where it can be.
+    // Nested transactions count together towards the cluster's operation limit, so avoid nesting if
+    // possible.
     const isPlain = requestTxn.compare.length === 0;
     const operations = isPlain ? requestTxn.success : [{ ...pb.createRequestOp(), requestTxn }];
     const { names, ranges } = writtenKeys(operations);
@@ -267,7 +280,10 @@ export class LeasingKv implements KvService {
     }
   }
 
-  /** Without success somebody owns one of the keys, and nothing happened. */
+  /**
+   * Attempts the write. If `succeeded` is false, one of the keys has an owner and nothing was
+   * written.
+   */
   async #tryWrite(
     operations: readonly pb.RequestOp[],
     written: WrittenKeys,
@@ -307,7 +323,9 @@ export class LeasingKv implements KvService {
     if (type !== PUT) this.#rightOfWay.departures.left(name);
   }
 
-  /** Once authentication is switched on, nobody without a name may read. */
+  /**
+   * Releases all keys if authentication has been enabled, because anonymous reads are then denied.
+   */
   async #checkRights(): Promise<void> {
     if (this.#keys.size === 0) return;
     const { key } = this.#records.area;

@@ -1,20 +1,23 @@
-/** Answers to requests for keys whose present state is known, as the cluster would give them. */
+/** Builds the responses that the cluster would return, for keys whose current state is known. */
 
 import { bytesToLatin1, compareBytes, EMPTY_BYTES } from "@kvorum/base";
 import { type Init, type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 
-/** The state of a key; an absent one has no `kv`. */
+/** The state of a key. `kv` is null if the key does not exist. */
 export interface KnownKey {
   readonly kv: mvccpb.KeyValue | null;
 }
 
-/** Null where the state is not known. */
+/** Looks up a key's state. Returns null if it is unknown. */
 export type FindKey = (name: string) => KnownKey | null;
 
 type Header = Init<pb.ResponseHeader>;
 type RangeAnswer = Init<pb.RangeResponse>;
 
-/** One key as it is now. Everything else, what is not valid included, is the cluster's to answer. */
+/**
+ * Whether the request reads a single key at the current revision. All other requests, including
+ * invalid ones, must go to the cluster.
+ */
 export function asksForKey(request: pb.RangeRequest): boolean {
   return (
     request.key.length > 0 &&
@@ -26,7 +29,7 @@ export function asksForKey(request: pb.RangeRequest): boolean {
   );
 }
 
-/** @param header - null: it is put in front of the encoded answer */
+/** @param header - null if the caller prepends the header to the encoded response */
 export function answerRange(
   request: pb.RangeRequest,
   { kv }: KnownKey,
@@ -48,8 +51,8 @@ function isWanted(request: pb.RangeRequest, { modRevision, createRevision }: mvc
 }
 
 /**
- * A transaction that reads only, at least in the branch that its comparisons take. Null where one of
- * its keys is not known.
+ * Evaluates a transaction locally if the branch selected by its comparisons is read-only. Returns
+ * null if it is not, or if the state of one of its keys is unknown.
  */
 export function answerTxn(
   request: pb.TxnRequest,
@@ -77,7 +80,9 @@ export function answerTxn(
   return { header, succeeded, responses };
 }
 
-/** An absent key has no value to compare; its numbers are zero. */
+/**
+ * Evaluates a comparison. A missing key has no value to compare, and its numeric fields are zero.
+ */
 function holds(compare: pb.Compare, kv: mvccpb.KeyValue | null): boolean {
   const order = orderOf(compare, kv);
   switch (compare.result) {

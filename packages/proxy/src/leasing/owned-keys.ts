@@ -1,7 +1,8 @@
 /**
- * The keys that this proxy owns, with their present state. Nobody else writes them as long as the
- * cluster holds the record of the ownership, so the state is known but while writes of this proxy's
- * own clients are on their way: afterwards it is worked out, or read again where several met.
+ * The keys that this proxy owns, with their current state. No other proxy writes a key while its
+ * ownership record exists, so the state is known except while a write from this proxy's clients is
+ * in flight. After the write, the state is computed locally, or re-read if several writes
+ * overlapped.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -23,21 +24,24 @@ type KeyValue = mvccpb.KeyValue;
 
 interface OwnedKey {
   readonly ownership: Ownership;
-  /** Null while it is not known. */
+  /** Null while the state is unknown. */
   state: KnownKey | null;
   bytes: number;
   usedMs: number;
-  /** Counts the writes that have begun. */
+  /** The number of writes started on this key. */
   writesCount: number;
 }
 
-/** The state of a key on its way from the cluster. A write meanwhile makes it one to forget. */
+/** An in-flight read of a key's state. A concurrent write marks it as outdated. */
 export interface PendingRead {
   readonly name: string;
   isOutdated: boolean;
-  /** The last change of the key's record that was heard of, which may be older than what is read. */
+  /**
+   * The revision of the last observed change to the key's ownership record. May be older than the
+   * read.
+   */
   recordRevision: number;
-  /** When the record was created, where that change left it to this proxy; else 0. */
+  /** The record's create revision if that change left this proxy as the owner; otherwise 0. */
   ownRecord: number;
 }
 
@@ -54,18 +58,21 @@ export interface PendingWrite {
 export class OwnedKeys {
   readonly #clock: Clock;
   readonly #onGivenUp: (name: string, createRevision: number) => void;
-  /** About in the order of their last use. */
+  /** In approximate LRU order. */
   readonly #keys = new Map<string, OwnedKey>();
   #bytes = 0;
   /** At most one for each key. */
   readonly #reads = new Map<string, PendingRead>();
-  /** Writes on their way: how many for each key, and those of ranges. */
+  /** In-flight writes: a count per key, and the set of ranges being written. */
   readonly #writtenNames = new Map<string, number>();
   readonly #writtenRanges = new Set<Interval>();
-  /** Keys that are not to be owned until then, in that order. */
+  /** Keys that must not be acquired before the given time, in order of that time. */
   readonly #declined = new Map<string, number>();
 
-  /** @param options - onGivenUp: the cluster's record of the ownership must go. */
+  /**
+   * @param options - `onGivenUp` is called when an ownership record must be deleted from the
+   *   cluster.
+   */
   constructor(options: {
     readonly clock: Clock;
     readonly onGivenUp: (name: string, createRevision: number) => void;
@@ -78,21 +85,21 @@ export class OwnedKeys {
     return this.#keys.size;
   }
 
-  /** When the record of a key was created; null where the key is not owned. */
+  /** Returns the create revision of a key's ownership record, or null if the key is not owned. */
   readonly recordOf = (name: string): number | null =>
     this.#keys.get(name)?.ownership.createRevision ?? null;
 
-  /** Is it being read, so that it may soon be owned? */
+  /** Whether a read of the key is in flight, so that the key may soon be owned. */
   isPending(name: string): boolean {
     return this.#reads.has(name);
   }
 
-  /** Null where the key is not owned, or its state not known. */
+  /** Returns a key's state, or null if the key is not owned or its state is unknown. */
   readonly find = (name: string): KnownKey | null => {
     const owned = this.#keys.get(name);
     if (owned === undefined || owned.state === null) return null;
     const nowMs = this.#clock.monotonicMs();
-    // To keep the order exact would cost busy keys more than their answers.
+    // For hot keys, maintaining an exact LRU order would cost more than serving them.
     if (nowMs - owned.usedMs >= IDLE_OWNED_KEY_MS / 10) {
       this.#keys.delete(name);
       this.#keys.set(name, owned);
@@ -105,7 +112,10 @@ export class OwnedKeys {
     return [...this.#keys.keys()].filter((name) => contains(range, name));
   }
 
-  /** Full of keys in use, others stay with the cluster: to exchange them would cost more than it gives. */
+  /**
+   * Whether the key may be acquired. If the cache is full, only an idle key is evicted, because
+   * replacing active keys costs more than it saves.
+   */
   mayOwn(name: string): boolean {
     const nowMs = this.#clock.monotonicMs();
     if ((this.#declined.get(name) ?? 0) > nowMs) return false;
@@ -114,7 +124,7 @@ export class OwnedKeys {
     return true;
   }
 
-  /** Not to be owned for a moment: somebody else wants it, or has it. */
+  /** Prevents acquiring the key for a short time, because another proxy wants or owns it. */
   decline(name: string): void {
     const nowMs = this.#clock.monotonicMs();
     this.#declined.delete(name);
@@ -125,7 +135,10 @@ export class OwnedKeys {
     }
   }
 
-  /** Null while the key is read or written already; else it must be ended with `finishRead`. */
+  /**
+   * Registers a read, which the caller must complete with `finishRead`. Returns null if the key is
+   * already being read or written.
+   */
   beginRead(name: string): PendingRead | null {
     if (this.#reads.has(name) || this.#writtenNames.has(name)) return null;
     for (const range of this.#writtenRanges) if (contains(range, name)) return null;
@@ -136,11 +149,11 @@ export class OwnedKeys {
 
   finishRead({ name, ownRecord }: PendingRead): void {
     this.#reads.delete(name);
-    // The answer that told of the ownership was lost, or came too late.
+    // The response that granted ownership was lost or arrived too late.
     if (ownRecord !== 0 && !this.#keys.has(name)) this.#onGivenUp(name, ownRecord);
   }
 
-  /** After an answer that made this proxy the owner. */
+  /** Records ownership of a key after the cluster has granted it. */
   own(read: PendingRead, ownership: Ownership, kv: KeyValue | null): void {
     const usedMs = this.#clock.monotonicMs();
     this.#keys.set(read.name, { ownership, state: null, bytes: 0, usedMs, writesCount: 0 });
@@ -152,13 +165,13 @@ export class OwnedKeys {
     }
   }
 
-  /** The state of an owned key, read again. */
+  /** Stores the state of an owned key after it was re-read. */
   learn(read: PendingRead, kv: KeyValue | null): void {
     const owned = this.#keys.get(read.name);
     if (owned !== undefined && !read.isOutdated) this.#settle(read.name, owned, kv);
   }
 
-  /** To be called before the write leaves, and ended with `finishWrite`. */
+  /** Registers a write. Call it before sending the write, and call `finishWrite` afterwards. */
   beginWrite(keys: WrittenKeys): PendingWrite {
     const before: PendingWrite["before"][number][] = [];
     const begin = (name: string): void => {
@@ -182,7 +195,7 @@ export class OwnedKeys {
     return { keys, before };
   }
 
-  /** @param done - what was changed, which may be nothing; null where that is not known */
+  /** @param done - the applied changes, possibly none; null if the outcome is unknown */
   finishWrite(
     { keys, before }: PendingWrite,
     done: { readonly changes: readonly KeyChange[]; readonly revision: number } | null,
@@ -195,9 +208,9 @@ export class OwnedKeys {
     for (const range of keys.ranges) this.#writtenRanges.delete(range);
     for (const { name, owned, state, writesCount } of before) {
       if (this.#keys.get(name) !== owned) continue;
-      // It may still happen, but not once the record is gone.
+      // The write may still be applied, but not after the ownership record is deleted.
       if (done === null) this.giveUp(name);
-      // With another write on the way as well, their order is not known.
+      // If another write overlapped this one, their order is unknown.
       else if (state !== null && owned.writesCount === writesCount) {
         this.#settle(name, owned, changedKey(name, state.kv, done.changes, done.revision));
       }
@@ -205,9 +218,10 @@ export class OwnedKeys {
   }
 
   /**
-   * The record of a key was changed, by this proxy or by somebody who wants the key.
+   * Handles a change to a key's ownership record, made by this proxy or by another that wants the
+   * key.
    *
-   * @param ownRecord - when the record was created, if it is this proxy's; else 0
+   * @param ownRecord - the record's create revision if it belongs to this proxy; otherwise 0
    */
   recordChanged(name: string, revision: number, ownRecord: number): void {
     const owned = this.#keys.get(name);
@@ -223,7 +237,7 @@ export class OwnedKeys {
     }
   }
 
-  /** From now on the key is answered by the cluster. */
+  /** Releases a key, so that the cluster serves it from now on. */
   giveUp(name: string): void {
     const owned = this.#keys.get(name);
     if (owned === undefined) return;
@@ -233,19 +247,19 @@ export class OwnedKeys {
     this.#onGivenUp(name, owned.ownership.createRevision);
   }
 
-  /** All ownership has ended by itself. */
+  /** Drops all keys after their ownership has been lost. */
   clear(): void {
     this.#keys.clear();
     this.#bytes = 0;
   }
 
   #settle(name: string, owned: OwnedKey, kv: KeyValue | null): void {
-    // It may go with its lease, without a word.
+    // A key with a lease may be deleted without notice when the lease expires.
     if (kv !== null && kv.lease !== 0n) {
       this.giveUp(name);
       return;
     }
-    // Of its own, so that it does not hold all of a request or an answer.
+    // Copy the bytes, so that the entry does not retain a whole request or response buffer.
     owned.state = { kv: kv && { ...kv, key: kv.key.slice(), value: kv.value.slice() } };
     const bytes = 2 * name.length + (kv?.value.length ?? 0) + OWNED_KEY_OVERHEAD_BYTES;
     this.#bytes += bytes - owned.bytes;

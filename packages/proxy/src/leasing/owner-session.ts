@@ -1,7 +1,7 @@
 /**
- * The lease that ownership hangs on. The cluster counts its life from when a renewal arrives, so here
- * it is counted from before the renewal left, and a part is taken off for clocks that differ: nobody
- * else can own a key while this proxy thinks that it does.
+ * The lease that ownership records are attached to. The cluster measures the TTL from when a
+ * renewal arrives, so the proxy measures it from before the renewal is sent and subtracts a margin
+ * for clock drift. No other proxy can therefore own a key while this one treats it as owned.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
@@ -10,7 +10,7 @@ import type { Logger } from "@kvorum/telemetry";
 import { OWNER_LEASE_SECONDS, OWNER_RETRY_MS } from "../limits.ts";
 import type { LeasingCluster } from "./leasing-cluster.ts";
 
-/** How much of a lease's life is trusted. */
+/** The fraction of a lease's TTL that is relied on. */
 const TRUSTED_PART = 0.9;
 
 export interface OwnerSessionOptions {
@@ -18,7 +18,7 @@ export interface OwnerSessionOptions {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly log: Logger;
-  /** All that hung on the lease is gone, or about to go. */
+  /** Called when all records attached to the lease have been deleted, or are about to be. */
   readonly onLost: () => void;
   readonly onRenewed: () => Promise<void>;
 }
@@ -37,12 +37,15 @@ export class OwnerSession {
     this.#options = options;
   }
 
-  /** Null: there is none now. */
+  /** The current lease ID; null if there is none. */
   get lease(): bigint | null {
     return this.#lease;
   }
 
-  /** Does the lease certainly live? The monotonic clock may stand still while a machine sleeps. */
+  /**
+   * Whether the lease is certain to be valid. Checks both clocks, because the monotonic clock may
+   * stop while the host is suspended.
+   */
   get isAlive(): boolean {
     const { clock } = this.#options;
     return (
@@ -52,7 +55,7 @@ export class OwnerSession {
     );
   }
 
-  /** Holds one lease after the other until close(). */
+  /** Keeps a lease alive, and replaces it whenever it is lost, until close(). */
   async run(): Promise<void> {
     const { cluster, log } = this.#options;
     while (!this.#isClosed) {
@@ -72,7 +75,7 @@ export class OwnerSession {
     }
   }
 
-  /** Gives the lease back, and all that hangs on it; the next one follows. */
+  /** Revokes the lease and all records attached to it. run() then obtains a new one. */
   async restart(): Promise<void> {
     const lease = this.#lease;
     if (lease === null) return;
@@ -80,7 +83,7 @@ export class OwnerSession {
     try {
       await this.#options.cluster.revokeLease(lease);
     } catch (error) {
-      // Nobody renews it any more, so it runs out.
+      // The lease is no longer renewed and will expire.
       if (!(error instanceof ClientError)) throw error;
     }
   }
@@ -91,7 +94,7 @@ export class OwnerSession {
     this.#wake?.();
   }
 
-  /** Resolves when the lease is not this session's any more. */
+  /** Renews the lease periodically. Resolves when the session no longer holds it. */
   async #keep(id: bigint, ttlSeconds: number): Promise<void> {
     const { cluster } = this.#options;
     let pauseMs = (ttlSeconds * 1000) / 3;
@@ -128,7 +131,7 @@ export class OwnerSession {
     };
   }
 
-  /** Once, however often it is tried again. */
+  /** Logs an error once, no matter how many retries fail with it. */
   #tell(message: string, { message: error }: ClientError): void {
     if (this.#told !== error) this.#options.log.warn(message, { error });
     this.#told = error;

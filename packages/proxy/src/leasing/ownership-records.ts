@@ -1,9 +1,10 @@
 /**
- * How proxies agree on who owns a key, as etcd's do, so that both kinds serve one cluster: the owner of
- * `key` holds a record at `<prefix>key`, on the lease of its session. Whoever wants to write first
- * puts "REVOKE" there, on the same lease, and waits until the owner has deleted the record. Each step
- * is a transaction that looks at the records, so that it is safe whatever happened in between.
- * docs/spec/proxies.md 2.2.
+ * The key ownership protocol. It matches etcd's, so that both kinds of proxy can serve one cluster.
+ * See docs/spec/proxies.md 2.2.
+ *
+ * The owner of `key` holds a record at `<prefix>key`, attached to its session lease. A writer first
+ * puts "REVOKE" in the record, keeping its lease, and waits until the owner deletes it. Each step
+ * is a transaction conditional on the records, so it is safe under concurrent changes.
  */
 
 import { bytesToLatin1, EMPTY_BYTES, equalBytes, latin1ToBytes, utf8ToBytes } from "@kvorum/base";
@@ -19,40 +20,40 @@ type Compare = Init<pb.Compare>;
 const REVOKE = utf8ToBytes("REVOKE");
 const NO_LEASE = 0n;
 
-/** What an attempt to own a key came to. */
+/** The result of an attempt to acquire a key. */
 export interface Acquired {
-  /** Null where somebody else owns the key, or nobody may. */
+  /** Null if another proxy owns the key, or the key cannot be owned. */
   readonly ownership: Ownership | null;
-  /** The key itself, as it was then. */
+  /** The key's state at the time of the attempt. */
   readonly kv: mvccpb.KeyValue | null;
 }
 
-/** Of one key by this proxy. */
+/** This proxy's ownership of one key. */
 export interface Ownership {
-  /** Of the record, which tells it from later ones. */
+  /** The record's create revision, which distinguishes it from later records. */
   readonly createRevision: number;
-  /** When it was seen last that nobody wants the key. */
+  /** The last revision at which the record was seen without a revocation request. */
   readonly seenRevision: number;
 }
 
-/** What this proxy owns, by when the records were created. */
+/** Looks up this proxy's ownership, as the create revisions of its records. */
 export interface OwnOwnership {
   readonly ofKey: (name: string) => number | null;
-  /** Null where it owns nothing there. */
+  /** Returns null if the proxy owns no key in the range. */
   readonly inRange: (
     range: Interval,
   ) => { readonly lease: bigint; readonly lastCreated: number } | null;
 }
 
-/** Whose ownership stands in the way of a write. */
+/** The keys whose ownership blocks a write. */
 export interface Owners {
   readonly others: readonly string[];
-  /** Records of this proxy, by their names and when they were created. */
+  /** This proxy's records, as key name and create revision. */
   readonly own: readonly (readonly [name: string, createRevision: number])[];
 }
 
 export class OwnershipRecords {
-  /** Where the records are. */
+  /** The key range that holds the records. */
   readonly area: KeyRange;
   readonly #space: Namespace;
   readonly #areaInterval: Interval;
@@ -63,17 +64,23 @@ export class OwnershipRecords {
     this.#areaInterval = intervalOf(this.area);
   }
 
-  /** Of the key that a record is for. */
+  /** Returns the name of the key that a record refers to. */
   nameOf(record: Uint8Array): string {
     return bytesToLatin1(this.#space.remove(record));
   }
 
-  /** A record itself is nobody's: it changes without being asked for. */
+  /**
+   * Whether `key` is an ownership record. Records cannot be owned, because they change without a
+   * revocation request.
+   */
   isRecord(key: Uint8Array): boolean {
     return contains(this.#areaInterval, bytesToLatin1(key));
   }
 
-  /** Not for keys with a lease: they may go without a word. */
+  /**
+   * Builds the transaction that acquires a key. It fails for keys with a lease, which may be
+   * deleted without notice.
+   */
   acquire(key: Uint8Array, lease: bigint): Txn {
     const record = this.#space.add(key);
     const read = { requestRange: { key } };
@@ -84,7 +91,10 @@ export class OwnershipRecords {
     };
   }
 
-  /** When the request was sent twice, the record may be there already. */
+  /**
+   * Parses the response to acquire(). If the request was retried, this proxy's record may already
+   * exist.
+   */
   readAcquired({ header, succeeded, responses }: pb.TxnResponse, lease: bigint): Acquired {
     const [kv = null, record = null] = responses.map(
       ({ responseRange }) => responseRange?.kvs[0] ?? null,
@@ -97,8 +107,9 @@ export class OwnershipRecords {
   }
 
   /**
-   * What must hold for a write: nobody else owns its keys, and this proxy owns what it thinks it does.
-   * A request that was long on its way then fails where the key was given up meanwhile.
+   * Returns the preconditions of a write: no other proxy owns its keys, and this proxy's records
+   * match its local state. A delayed request therefore fails if the key has been released since it
+   * was sent.
    */
   guards(keys: WrittenKeys, own: OwnOwnership): Compare[] {
     return [
@@ -123,7 +134,10 @@ export class OwnershipRecords {
     ];
   }
 
-  /** Records that a write would change itself, such as a deletion of all keys. */
+  /**
+   * Returns the ranges of records that a write would modify directly, for example by deleting all
+   * keys.
+   */
   recordsIn({ names, ranges }: WrittenKeys): readonly Interval[] {
     const area = this.#areaInterval;
     const singles = [...names].map((name) => ({ start: name, end: `${name}\0` }));
@@ -135,19 +149,19 @@ export class OwnershipRecords {
       }));
   }
 
-  /** The keys that records are for, of those between two records. */
+  /** Maps a range of records to the range of keys that they refer to. */
   keysOf({ start, end }: Interval): Interval {
     const { length } = this.#areaInterval.start;
     const isWhole = end === this.#areaInterval.end;
     return { start: start.slice(length), end: isWhole || end === null ? null : end.slice(length) };
   }
 
-  /** Reads whose records there are in a range, some of them at a time. */
+  /** Builds a request for one page of the records for a key range. */
   list(range: Interval): Init<pb.RangeRequest> {
     return { ...this.#rangeOf(range), limit: MAX_OPERATIONS };
   }
 
-  /** What is there without a lease is somebody's data, and no record. */
+  /** Parses a list of records. An entry without a lease is user data, not a record. */
   readList({ kvs }: pb.RangeResponse, ownLease: bigint | null): Owners {
     const [others, own]: [string[], [string, number][]] = [[], []];
     for (const { key, lease, createRevision } of kvs) {
@@ -158,9 +172,11 @@ export class OwnershipRecords {
   }
 
   /**
-   * Asks the owners of keys to give them up, and finds out whether there are any.
+   * Builds a transaction that asks the owners of keys to release them, and reports whether there
+   * are any.
    *
-   * @param options - isAgain: also those who have been asked, since they may not have heard it
+   * @param options - `isAgain` repeats the request for owners that were already asked, in case they
+   *   missed it
    */
   revoke(
     names: readonly string[],
@@ -191,7 +207,7 @@ export class OwnershipRecords {
     return { others: [...asked, ...others], own };
   }
 
-  /** Deletes own records: these, and none that came later. */
+  /** Builds a transaction that deletes exactly these records of this proxy, and no newer ones. */
   release(records: Owners["own"]): Txn {
     return {
       success: records.map(([name, createRevision]) => {

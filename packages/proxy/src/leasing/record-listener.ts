@@ -1,6 +1,6 @@
 /**
- * Hears of every change to the records of ownership. Only who hears may own keys: others wait until an
- * owner that is asked has answered.
+ * Watches all changes to the ownership records. The proxy may acquire keys only while this watch is
+ * active, because writers wait for an owner to respond to a revocation request.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -17,7 +17,7 @@ export interface RecordListenerOptions {
   readonly timers: Timers;
   readonly log: Logger;
   readonly onEvent: (event: mvccpb.Event) => void;
-  /** Events may have gone unheard. */
+  /** Called when events may have been missed. */
   readonly onGap: () => Promise<void>;
 }
 
@@ -26,9 +26,9 @@ export class RecordListener {
   #isListening = false;
   #isClosed = false;
   #watch: RecordWatch | null = null;
-  /** Where the next watch has to begin; 0: with what comes after it. */
+  /** The start revision of the next watch; 0 to start at the current revision. */
   #nextRevision = 0;
-  /** Has there been a response since the last question? */
+  /** Whether a response has arrived since the last progress request. */
   #isAlive = true;
 
   constructor(options: RecordListenerOptions) {
@@ -46,7 +46,7 @@ export class RecordListener {
     while (!this.#isClosed) {
       const refusal = await this.#listen();
       this.#isListening = false;
-      // Without one, the next watch begins where this one ended.
+      // Without an error, the next watch resumes where this one stopped.
       if (refusal !== null && !this.#isClosed) {
         if (told !== refusal) log.warn("keys cannot be owned", { error: refusal });
         told = refusal;
@@ -66,7 +66,7 @@ export class RecordListener {
     this.#watch?.cancel();
   }
 
-  /** One watch; resolves with why the cluster ended it, or null. */
+  /** Runs one watch. Resolves with the reason why the cluster cancelled it, or null. */
   async #listen(): Promise<string | null> {
     const { cluster, area, timers } = this.#options;
     const watch = cluster.watch(area, this.#nextRevision);
@@ -74,7 +74,7 @@ export class RecordListener {
     this.#isAlive = true;
     let timer: TimerHandle;
     const check = (): void => {
-      // A connection may be dead without a word.
+      // A connection can die without any error.
       if (!this.#isAlive) {
         watch.cancel();
         return;
@@ -101,10 +101,10 @@ export class RecordListener {
 
   #hear({ header, created, events, watchId }: WatchResponse): void {
     if (created) this.#isListening = true;
-    // An old member may say how far it is before it has sent all.
+    // An older member may report progress before it has sent all events.
     if (watchId < 0n) return;
     const revision = events.at(-1)?.kv?.modRevision ?? header?.revision ?? 0;
-    // One that begins in the past has told nothing of it yet.
+    // A watch that starts at a past revision has not delivered those events yet when it is created.
     if (!created || this.#nextRevision === 0) this.#nextRevision = revision + 1;
     events.forEach(this.#options.onEvent);
   }

@@ -1,4 +1,6 @@
-/** Makes way for writes: asks the owners of their keys to leave, and waits until they have. */
+/**
+ * Unblocks writes by asking the owners of their keys to release them, and waiting until they do.
+ */
 
 import type { Timers } from "@kvorum/base";
 import { kv } from "@kvorum/client";
@@ -32,14 +34,15 @@ export class RightOfWay {
   }
 
   /**
-   * After a write that did not happen for an owner's sake. The next one may still meet another.
+   * Revokes ownership after a write was blocked by an owner. The retry may still be blocked by a
+   * new owner.
    *
-   * @param tries - how often it has been tried
+   * @param tries - the number of attempts so far
    * @throws ClientError
    */
   async ask(written: WrittenKeys, tries: number, call: CallContext): Promise<void> {
     const waitMs = Math.min(MIN_DEPARTURE_WAIT_MS * 2 ** tries, MAX_DEPARTURE_WAIT_MS);
-    // Those who did not hear it are asked again.
+    // At the maximum backoff, repeat the request in case an owner missed it.
     const isAgain = waitMs === MAX_DEPARTURE_WAIT_MS;
     const revoke = (names: readonly string[]): Promise<Owners> =>
       this.#revoke(names, isAgain, call);
@@ -55,18 +58,24 @@ export class RightOfWay {
     });
   }
 
-  /** Those of the written records as well. */
+  /**
+   * Returns the written ranges, plus the key ranges of any records that the write modifies
+   * directly.
+   */
   #rangesOf(written: WrittenKeys): readonly Interval[] {
     const { records } = this.#options;
     return [...written.ranges, ...records.recordsIn(written).map((range) => records.keysOf(range))];
   }
 
-  /** What this proxy owns it may write, so that only what it did not know of has to go. */
+  /**
+   * This proxy may write the keys it owns, so it releases only records that do not match its local
+   * state.
+   */
   #leaveNames(names: ReadonlySet<string>, own: Owners["own"]): readonly string[] {
     const { keys } = this.#options;
     const onRecord = new Map(own);
     for (const name of names) {
-      // It was lost unheard.
+      // Ownership was lost without a notification.
       if (keys.recordOf(name) !== (onRecord.get(name) ?? null)) keys.giveUp(name);
     }
     return this.#release(own);
@@ -79,7 +88,9 @@ export class RightOfWay {
     return own.map(([name]) => name);
   }
 
-  /** Gives the keys that are left; not those that are owned, or may be in a moment. */
+  /**
+   * Releases records and returns their key names. Skips keys that are owned or are being acquired.
+   */
   #release(own: Owners["own"]): readonly string[] {
     const { keys, givenUp } = this.#options;
     const left = own.filter(([name]) => keys.recordOf(name) === null && !keys.isPending(name));
@@ -103,7 +114,10 @@ export class RightOfWay {
     };
   }
 
-  /** Some of the others, or else all of the own. */
+  /**
+   * Returns some of the keys that other proxies own in the range or, if there are none, all of this
+   * proxy's records.
+   */
   async #ownersIn(range: Interval, call: CallContext): Promise<Owners> {
     const { cluster, records, session } = this.#options;
     const own: Owners["own"][number][] = [];

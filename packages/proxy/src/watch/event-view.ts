@@ -1,20 +1,20 @@
 /**
- * Responses of a shared watch as each watcher wants them: encoded once for all that want the same,
- * with the watcher's own number behind it.
+ * Adapts the responses of a shared watch to each watcher's options. A response is encoded once per
+ * set of options, and each watcher's ID is appended to it.
  */
 
 import { etcdserverpb as pb } from "@kvorum/proto";
 
 export interface ViewOptions {
   readonly prevKv: boolean;
-  /** Of mvccpb.Event.EventType: what is left out. */
+  /** The mvccpb.Event.EventType values to omit. */
   readonly filters: readonly number[];
 }
 
 const WATCH_ID_TAG = 0x10;
 const MAX_VARINT_BYTES = 10;
 
-/** One response of the cluster, whose keys are those that clients see. */
+/** One watch response from the cluster, with keys as clients see them. */
 export class EventView {
   readonly response: pb.WatchResponse;
   readonly #encoded = new Map<string, Uint8Array | null>();
@@ -28,8 +28,9 @@ export class EventView {
   }
 
   /**
-   * The response without its watch id; null where nothing is left of it.
-   * @param fromRevision - events below it are left out
+   * Encodes the response without its watch ID. Returns null if all events are filtered out.
+   *
+   * @param fromRevision - events below this revision are omitted
    */
   encode(options: ViewOptions, fromRevision: number): Uint8Array | null {
     const { events } = this.response;
@@ -52,7 +53,10 @@ export class EventView {
   }
 }
 
-/** The field that goes behind a response: the order of fields means nothing. */
+/**
+ * Encodes the watch ID field, to be appended to a response. Protobuf fields may appear in any
+ * order.
+ */
 export function encodeWatchId(watchId: bigint): Uint8Array {
   const bytes = new Uint8Array(1 + MAX_VARINT_BYTES);
   bytes[0] = WATCH_ID_TAG;

@@ -1,25 +1,27 @@
 /**
- * Whether callers may watch what is watched for them already: the cluster, which checks a watch when
- * it is created, never sees theirs, so it is asked with a read of the same keys. An answer holds for
- * those who came before the question left; all who come while it is out share the next one.
+ * Checks whether a caller may join an existing shared watch. The cluster authorizes a watch only at
+ * creation and never sees the joining watcher, so the proxy checks with a read of the same keys.
+ *
+ * A result applies to callers that arrived before the read was sent. Callers that arrive while it
+ * is in flight share the next read.
  */
 
 import { type Client, ClientError, type ClientErrorCode, kv, statusText } from "@kvorum/client";
 import { OWN_CALL_TIMEOUT_MS } from "../limits.ts";
 
 /**
- * `permitted`, or the reason why not, as members word it; `unknown`: the cluster did not say, and
- * only a watch of their own will.
+ * The result of a permission check. `refused` carries the reason as members format it. `unknown`
+ * means that the check was inconclusive, so the caller needs a dedicated watch.
  */
 export type Verdict =
   | { readonly kind: "permitted" | "unknown" }
   | { readonly kind: "refused"; readonly reason: string };
 
 export interface ReadQuestion {
-  /** Stands for the caller and the keys. */
+  /** Identifies the caller and the key range. */
   readonly id: string;
   readonly token: string;
-  /** As the cluster knows them. */
+  /** The key as stored in the cluster, including any namespace prefix. */
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;
 }
@@ -33,7 +35,7 @@ const refusals: ReadonlySet<ClientErrorCode> = new Set([
   ...(["PermissionDenied", "UserEmpty", "UserNotFound"] as const),
   ...(["InvalidAuthToken", "AuthOldRevision"] as const),
 ]);
-/** What an empty key of a watch stands for; reads take none. */
+/** The equivalent of an empty watch key, which reads do not accept. */
 const FIRST_KEY = Uint8Array.of(0);
 
 export class ReadChecks {
@@ -44,7 +46,7 @@ export class ReadChecks {
     this.#client = client;
   }
 
-  /** Rejects only with what is a bug. */
+  /** Checks the caller's read permission. Rejects only on a bug. */
   ask(question: ReadQuestion): Promise<Verdict> {
     const round = this.#rounds.get(question.id);
     if (round === undefined) return this.#begin(question);

@@ -1,12 +1,13 @@
 /**
- * One watch of the cluster for all watchers of the same keys that have come equally far.
+ * One upstream watch, shared by all watchers of the same keys that are at the same position.
  *
- * `position` is the revision up to which every event of these keys has been handed on. A watcher
- * that wants to begin at S may join where no event of the keys lies between S and the position:
- * those of before are certainly not known to be absent, so `lastEvent` is what counts. A watch that
- * begins in the past serves its watchers alone until it has caught up; then they move over to the
- * one that follows the present. Each watcher skips what it has seen, so that nobody sees an event
- * twice or misses one.
+ * `position` is the revision up to which all events for these keys have been delivered. A watcher
+ * that starts at revision S may join if there is no event for the keys between S and the position.
+ * Earlier events cannot be ruled out, so the check uses `lastEvent`.
+ *
+ * A watch that starts at a past revision serves its watchers separately until it has caught up;
+ * they then move to the watch that follows the current revision. Each watcher skips the events it
+ * has already seen, so no event is duplicated or lost.
  */
 
 import type { Watch, WatchResponse } from "@kvorum/client";
@@ -17,14 +18,19 @@ export type Header = etcdserverpb.ResponseHeader;
 
 /** A client's watcher, as the shared watch sees it. */
 export interface SharedWatcher extends ViewOptions {
-  /** The first revision that it has not seen; 0 until it is created: what comes then. */
+  /**
+   * The first revision that the watcher has not seen. Until it is created, 0 means the current
+   * revision.
+   */
   nextRevision: number;
   created(header: Header): void;
-  /** It may leave the watch during the call. */
+  /** Delivers events. The watcher may remove itself during the call. */
   events(view: EventView): void;
   /**
-   * All events up to the header's revision have been handed on.
-   * @param isSure - false for what an old member says, which may have such events on their way
+   * Reports that all events up to the header's revision have been delivered.
+   *
+   * @param isSure - false if the report comes from an older member, which may still have such
+   *   events in flight
    */
   progress(header: Header, isSure: boolean): void;
   canceled(response: WatchResponse): void;
@@ -33,11 +39,11 @@ export interface SharedWatcher extends ViewOptions {
 
 export interface SharedWatchOptions {
   readonly open: (startRevision: number) => Watch;
-  /** 0: with what comes from now on. */
+  /** 0 to start at the current revision. */
   readonly startRevision: number;
-  /** Takes the namespace off the keys. */
+  /** Strips the namespace prefix from the keys. */
   readonly localize: (response: WatchResponse) => WatchResponse;
-  /** The watch has come further, or has ended. */
+  /** Called when the watch has advanced, and when it has closed, respectively. */
   readonly onProgress: (watch: SharedWatch) => void;
   readonly onEnd: (watch: SharedWatch) => void;
 }
@@ -45,7 +51,7 @@ export interface SharedWatchOptions {
 export class SharedWatch {
   readonly watchers = new Set<SharedWatcher>();
   readonly startRevision: number;
-  /** It follows the present: what comes next happens after now. */
+  /** Whether the watch has caught up, so that it delivers only new events. */
   isCurrent: boolean;
   #position = 0;
   #lastEvent = 0;
@@ -68,11 +74,11 @@ export class SharedWatch {
     return this.#isEnded;
   }
 
-  /** Whether a watcher that begins there misses nothing here. */
+  /** Whether a watcher that starts at `nextRevision` can join without missing events. */
   canTake(nextRevision: number): boolean {
     if (this.#isEnded) return false;
     if (nextRevision === 0) return this.isCurrent;
-    // Where a watch begins that is to follow the present is known once it is created.
+    // The start revision of a watch from the current revision is unknown until it is created.
     if (this.startRevision === 0 && this.#header === null) return false;
     return nextRevision > this.#lastEvent;
   }
@@ -82,7 +88,7 @@ export class SharedWatch {
     if (this.#header !== null) this.#announce(watcher, this.#header);
   }
 
-  /** The last one that leaves ends it. */
+  /** Removes a watcher, and closes the watch if it was the last one. */
   remove(watcher: SharedWatcher): void {
     this.watchers.delete(watcher);
     if (this.watchers.size === 0) this.close();
@@ -95,7 +101,10 @@ export class SharedWatch {
     this.#options.onEnd(this);
   }
 
-  /** Gives all watchers to another one, if they miss nothing there. */
+  /**
+   * Moves all watchers to `other` if they would miss no events there. Returns whether they were
+   * moved.
+   */
   moveTo(other: SharedWatch): boolean {
     if (!other.canTake(this.#position + 1)) return false;
     const watchers = [...this.watchers];
@@ -126,7 +135,7 @@ export class SharedWatch {
       return;
     }
     if (response.created) {
-      // Again after a broken connection: everybody knows already.
+      // Ignore a repeated creation after a reconnect; the watchers were already notified.
       if (this.#header !== null || header === null) return;
       this.#header = header;
       if (this.startRevision === 0) {
@@ -156,7 +165,7 @@ export class SharedWatch {
 
   #announce(watcher: SharedWatcher, header: Header): void {
     if (watcher.nextRevision === 0) watcher.nextRevision = this.#position + 1;
-    // Of the moment up to which its events are known, which is never in the watcher's future.
+    // Report the revision up to which events are known, which is never ahead of the watcher.
     const revision = this.startRevision === 0 ? this.#position : header.revision;
     watcher.created({ ...header, revision });
   }

@@ -1,10 +1,11 @@
 /**
- * All watches of a proxy's clients, joined to as few of the cluster's as can be: a thousand watchers
- * of one key are one. Those who come with another token, or who want their watch to end without a
- * leader, have connections of their own, since the cluster decides by those.
+ * Coalesces the watches of a proxy's clients into as few upstream watches as possible: a thousand
+ * watchers of one key share one. Each combination of auth token and require-leader setting has a
+ * separate connection, because the cluster's behaviour depends on them.
  *
- * The cluster checks who may watch when a watch is created, and never again. So does this: a watcher
- * that could join an open watch is checked first (`ReadChecks`), and stays when its rights go later.
+ * The cluster checks permissions only when a watch is created, and so does the hub. A watcher is
+ * checked (`ReadChecks`) before it joins an open watch, and is kept if its permissions are revoked
+ * later.
  */
 
 import { bytesToLatin1, type TimerHandle, type Timers } from "@kvorum/base";
@@ -20,7 +21,7 @@ import { CATCH_UP_CHECK_MS, LEADER_PATIENCE_MS } from "../limits.ts";
 import { ReadChecks, type Verdict } from "./read-checks.ts";
 import { SharedWatch, type SharedWatcher } from "./shared-watch.ts";
 
-/** For whom a watch is made. */
+/** The client on whose behalf a watch is created. */
 export interface WatchCaller {
   readonly token: string;
   readonly requireLeader: boolean;
@@ -33,20 +34,23 @@ export interface WatchedKeys {
 }
 
 export interface HubWatcher extends SharedWatcher {
-  /** Its client has heard of its creation, so it was checked. */
+  /**
+   * Whether the client has been notified of the creation, which implies that the permission check
+   * passed.
+   */
   readonly isCreated: boolean;
 }
 
-/** What a watcher asks for. */
+/** A watcher's request. */
 interface Asked {
-  /** Of the group of those who ask for the same. */
+  /** Identifies the group of watchers with identical requests. */
   readonly id: string;
   readonly keys: WatchedKeys;
   readonly caller: WatchCaller;
   readonly callerId: string;
 }
 
-/** Watchers of one caller that are being checked. */
+/** The pending permission checks of one caller. */
 interface Checked {
   count: number;
   isProgressWanted: boolean;
@@ -58,7 +62,7 @@ interface Connection {
 }
 
 export class WatchHub {
-  /** Watchers of clients; events that were handed on, and those that the cluster sent. */
+  /** The number of client watchers, and the number of events received from the cluster. */
   watchersCount = 0;
   eventsCount = 0;
   readonly #client: Client;
@@ -68,7 +72,10 @@ export class WatchHub {
   readonly #groups = new Map<string, Set<SharedWatch>>();
   readonly #checks: ReadChecks;
   readonly #checked = new Map<string, Checked>();
-  /** Watches that were opened for want of an answer, each for all who waited for that answer. */
+  /**
+   * Watches opened because a permission check was inconclusive, each shared by all watchers that
+   * awaited that check.
+   */
   readonly #unanswered = new WeakMap<Verdict, SharedWatch>();
   #isClosed = false;
   #catchUpTimer: TimerHandle | null = null;
@@ -80,7 +87,7 @@ export class WatchHub {
     this.#checks = new ReadChecks(options.client);
   }
 
-  /** Watches that the cluster sees. */
+  /** The number of upstream watches. */
   get upstreamCount(): number {
     let count = 0;
     for (const watches of this.#groups.values()) count += watches.size;
@@ -88,8 +95,10 @@ export class WatchHub {
   }
 
   /**
-   * Adds a watcher, which hears of its creation during the call or later.
-   * @returns what takes it out again; after an end that it heard of, this does nothing.
+   * Adds a watcher, which is notified of its creation during this call or later.
+   *
+   * @returns a function that removes the watcher. It does nothing after the watcher was notified
+   *   that the watch has closed.
    */
   add(watcher: HubWatcher, keys: WatchedKeys, caller: WatchCaller): () => void {
     const callerId = callerIdOf(caller);
@@ -111,14 +120,14 @@ export class WatchHub {
       if (!isIn) return;
       isIn = false;
       this.watchersCount--;
-      // It may have been moved since.
+      // The watcher may have moved to another shared watch.
       for (const one of [...(this.#groups.get(asked.id) ?? [])]) {
         if (one.watchers.has(watcher)) one.remove(watcher);
       }
     };
   }
 
-  /** Asks the cluster how far the watches of a caller have come. */
+  /** Requests a progress notification from the cluster for a caller's watches. */
   requestProgress(caller: WatchCaller): void {
     const callerId = callerIdOf(caller);
     const checked = this.#checked.get(callerId);
@@ -132,7 +141,7 @@ export class WatchHub {
     for (const { watches } of this.#connections.values()) watches.close();
   }
 
-  /** An open watch where the watcher misses nothing. */
+  /** Finds an open watch that the watcher can join without missing events. */
   #find(id: string, { nextRevision }: HubWatcher): SharedWatch | undefined {
     const watches = [...(this.#groups.get(id) ?? [])];
     const fitting = watches.filter((watch) => watch.canTake(nextRevision));
@@ -143,7 +152,10 @@ export class WatchHub {
     (this.#find(asked.id, watcher) ?? this.#open(asked, watcher.nextRevision)).add(watcher);
   }
 
-  /** In a watch that is opened after all who share the verdict have come: the cluster checks that. */
+  /**
+   * Adds the watcher to a watch that is opened after all watchers sharing `verdict` have arrived,
+   * so that the cluster checks their permission.
+   */
   #placeUnchecked(watcher: HubWatcher, asked: Asked, verdict: Verdict): void {
     let watch = this.#unanswered.get(verdict);
     if (watch === undefined || !watch.canTake(watcher.nextRevision)) {
@@ -164,7 +176,7 @@ export class WatchHub {
       checked.count--;
       if (checked.count === 0) {
         this.#checked.delete(callerId);
-        // Those who were checked last take their places first.
+        // Deferred, so that the watchers that were just checked join their watches first.
         if (checked.isProgressWanted) this.#timers.soon(() => this.requestProgress(caller));
       }
     }
@@ -224,7 +236,9 @@ export class WatchHub {
     return connection;
   }
 
-  /** Once a watch has caught up, the one that follows the present takes its watchers. */
+  /**
+   * Once a watch has caught up, moves its watchers to the watch that follows the current revision.
+   */
   #join(watch: SharedWatch, watches: ReadonlySet<SharedWatch>): void {
     if (watches.size === 1) return;
     for (const other of watches) {
@@ -232,7 +246,10 @@ export class WatchHub {
     }
   }
 
-  /** A watch without events does not show how far it is, so it is asked. */
+  /**
+   * Requests progress periodically, because a watch without events does not reveal whether it has
+   * caught up.
+   */
   #checkCatchUp(): void {
     this.#catchUpTimer ??= this.#timers.after(CATCH_UP_CHECK_MS, () => {
       this.#catchUpTimer = null;

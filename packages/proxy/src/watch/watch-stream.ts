@@ -1,6 +1,7 @@
 /**
- * The Watch stream of one client. What it does not read costs nothing: its watchers leave the shared
- * watches while its output is full, and begin again behind what they have seen once there is room.
+ * One client's Watch stream. A slow client uses no extra resources: its watchers leave the shared
+ * watches while the output buffer is full, and resume after their last seen revision once it
+ * drains.
  */
 
 import { ClientError } from "@kvorum/client";
@@ -16,7 +17,7 @@ export function registerWatch(routes: GrpcRoutes, hub: WatchHub): void {
   routes.bidiStream("/etcdserverpb.Watch/Watch", (call) => new WatchStream(call, hub));
 }
 
-/** A progress answer that holds for all watches of a stream. */
+/** The watch ID of a progress notification that applies to all watches on the stream. */
 const ALL_WATCHES = -1n;
 const INVALID_WATCH = -1n;
 
@@ -30,11 +31,11 @@ class WatchStream {
   readonly #watchers = new Map<bigint, ProxyWatcher>();
   #nextId = 0n;
   #isFull = false;
-  /** Watchers whose creation is not told yet: it is told in the order of the requests. */
+  /** Watchers whose creation has not been reported yet. Creations are reported in request order. */
   readonly #creating: ProxyWatcher[] = [];
-  /** Watchers that have to say how far they are before the client's question is answered. */
+  /** Watchers that must report progress before the client's progress request can be answered. */
   #asked: Set<ProxyWatcher> | null = null;
-  /** Of the one among them that is the least far. */
+  /** The header with the lowest revision that those watchers have reported. */
   #askedHeader: Header | null = null;
 
   constructor(call: StreamCall, hub: WatchHub) {
@@ -44,14 +45,14 @@ class WatchStream {
     call.onCancel(() => this.#leaveAll());
     call.onDrain(() => this.#resume());
     call.onHalfClose(() => {
-      // etcd ends the stream when its client has nothing more to ask.
+      // etcd closes the stream when the client half-closes it.
       this.#leaveAll();
       call.end();
     });
     call.onMessage((message) => this.#receive(pb.decodeWatchRequest(message)));
   }
 
-  /** Sends a response for one watcher, or keeps it until those before it are created. */
+  /** Sends a response for one watcher, or buffers it until the earlier watchers are created. */
   send(response: Uint8Array, watcher: ProxyWatcher): void {
     const { held } = watcher;
     if (held === null) {
@@ -99,7 +100,10 @@ class WatchStream {
     );
   }
 
-  /** A watcher is as far as the header says, or an old member says so. */
+  /**
+   * Handles a watcher's progress up to the header's revision. `isSure` is false if an older member
+   * reported it.
+   */
   progressed(watcher: ProxyWatcher, header: Header, isSure: boolean): void {
     if (watcher.wantsProgress && isSure) {
       this.send(pb.encodeWatchResponse({ ...pb.createWatchResponse(), header }), watcher);
@@ -139,7 +143,7 @@ class WatchStream {
       this.#call.send(pb.encodeWatchResponse({ ...pb.createWatchResponse(), ...refusal }));
       return;
     }
-    // The view of the request ends with this call.
+    // The request's bytes are valid only during this call, so copy them.
     const keys = {
       key: request.key.slice(),
       rangeEnd: request.rangeEnd.slice(),
@@ -153,7 +157,7 @@ class WatchStream {
 
   #join(watcher: ProxyWatcher): void {
     watcher.join(this.#hub);
-    // Its first response may have filled the output.
+    // The watcher's first response may have filled the output buffer.
     if (this.#isFull) watcher.leave();
   }
 
@@ -195,15 +199,18 @@ class WatchStream {
 
 class ProxyWatcher implements HubWatcher {
   readonly id: bigint;
-  /** What goes behind each response. */
+  /** The encoded watch ID, which is appended to each response. */
   idBytes: Uint8Array;
-  /** Responses that wait for the creation of watchers before it; null once that is told. */
+  /**
+   * Responses buffered until the earlier watchers are created; null once this watcher's creation is
+   * reported.
+   */
   held: Uint8Array[] | null = [];
   readonly prevKv: boolean;
   readonly filters: readonly number[];
   readonly wantsProgress: boolean;
   nextRevision: number;
-  /** Of the last response. */
+  /** The header of the last response. */
   header: Header | null = null;
   readonly #stream: WatchStream;
   readonly #keys: WatchedKeys;
@@ -231,7 +238,7 @@ class ProxyWatcher implements HubWatcher {
   }
 
   join(hub: WatchHub): void {
-    // The hub may tell of the creation at once, which leads back here.
+    // The hub may report the creation synchronously, which re-enters this method.
     if (this.#leave !== null || this.#isJoining) return;
     this.#isJoining = true;
     this.#leave = hub.add(this, this.#keys, this.#stream.caller);
@@ -275,7 +282,7 @@ class ProxyWatcher implements HubWatcher {
     }
     this.leave();
     this.#stream.remove(this);
-    // A watch that never came to be has no number, and clients look for none.
+    // A watch that was never created has no ID, and clients do not expect one.
     const isRefused = response.created && !this.#isCreated;
     if (isRefused) this.idBytes = encodeWatchId(INVALID_WATCH);
     const encoded = pb.encodeWatchResponse({ ...response, watchId: 0n, created: isRefused });

@@ -1,6 +1,6 @@
 /**
- * Membership arithmetic: from one configuration and its members' progress to the next. Works on
- * copies, so that a refused change leaves nothing behind. docs/spec/raft.md 13.1, 13.6, 13.7.
+ * Computes the next configuration and its members' progress from the current ones. Works on copies,
+ * so that a rejected change has no side effects. docs/spec/raft.md 13.1, 13.6, 13.7.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -21,14 +21,18 @@ export interface Membership {
   readonly members: readonly Progress[];
 }
 
-/** What the progress of a new member starts with. */
+/** Initial values for the progress of a new member. */
 export interface NewMember {
   readonly lastIndex: number;
   readonly maxInflightMessages: number;
   readonly maxInflightBytes: number;
 }
 
-/** Carries out a change in the way that it asks for. @throws ConfChangeError */
+/**
+ * Applies a change as a simple change, or by entering or leaving a joint configuration, as the
+ * change specifies.
+ * @throws ConfChangeError
+ */
 export function applyChange(from: Membership, change: ConfChangeV2, fresh: NewMember): Membership {
   const how = changeKind(change);
   switch (how.kind) {
@@ -41,7 +45,10 @@ export function applyChange(from: Membership, change: ConfChangeV2, fresh: NewMe
   }
 }
 
-/** Changes that touch at most one voter take effect at once. @throws ConfChangeError */
+/**
+ * Applies changes that affect at most one voter, without a joint configuration.
+ * @throws ConfChangeError
+ */
 export function simpleChange(
   from: Membership,
   changes: readonly ConfChangeSingle[],
@@ -62,7 +69,11 @@ export function simpleChange(
   return draft.finish();
 }
 
-/** From here on both the old and the new voters must agree. @throws ConfChangeError */
+/**
+ * Enters a joint configuration, in which decisions need a quorum of both the old and the new
+ * voters.
+ * @throws ConfChangeError
+ */
 export function enterJoint(
   from: Membership,
   how: { readonly autoLeave: boolean; readonly changes: readonly ConfChangeSingle[] },
@@ -80,11 +91,14 @@ export function enterJoint(
   return draft.finish();
 }
 
-/** The old voters are dismissed, and demoted ones become learners. @throws ConfChangeError */
+/**
+ * Leaves the joint configuration. Outgoing voters are removed, and demoted voters become learners.
+ * @throws ConfChangeError
+ */
 export function leaveJoint(from: Membership): Membership {
   checkMembership(from);
   if (!isJoint(from.configuration)) throw new ConfChangeError("can't leave a non-joint config");
-  // Nobody is added on this way, so that the start of new members does not matter.
+  // No members are added on this path, so the initial progress values are unused.
   const draft = new Draft(from, { lastIndex: 0, maxInflightMessages: 1, maxInflightBytes: 0 });
   for (const id of draft.learnersNext) {
     draft.learners.add(id);
@@ -99,7 +113,7 @@ export function leaveJoint(from: Membership): Membership {
   return draft.finish();
 }
 
-/** The invariants of docs/spec/raft.md 13.1; a violation is an assertion. */
+/** Asserts the invariants of docs/spec/raft.md 13.1. */
 export function checkMembership(membership: Membership): void {
   const { configuration, members } = membership;
   const fail = (reason: string): never => {
@@ -136,7 +150,7 @@ class Draft {
   readonly learners: Set<bigint>;
   readonly learnersNext: Set<bigint>;
   autoLeave: boolean;
-  /** Progress objects of the old membership until one must differ. */
+  /** Copy-on-write: Progress objects are shared with the old membership until they change. */
   readonly members: Map<bigint, Progress>;
   readonly #fresh: NewMember;
 
@@ -153,7 +167,7 @@ class Draft {
 
   change(changes: readonly ConfChangeSingle[]): void {
     for (const { type, nodeId } of changes) {
-      // The application refuses a change by setting its id to none.
+      // The application rejects a change by setting its node id to NONE.
       if (nodeId === NONE) continue;
       switch (type) {
         case ConfChangeType.ConfChangeAddNode:
@@ -238,7 +252,8 @@ class Draft {
       new Progress(id, {
         next: Math.max(lastIndex, 1),
         isLearner,
-        // Counted as alive, or a quorum check right after the change could depose the leader.
+        // Treat the new member as active, or a quorum check right after the change could make the
+        // leader step down.
         recentActive: true,
         inflights: new Inflights({ maxMessages: maxInflightMessages, maxBytes: maxInflightBytes }),
       }),

@@ -1,6 +1,6 @@
 /**
- * Configuration changes as proposals and entries carry them: the older single form and the newer
- * list form, seen as one. docs/spec/raft.md 13.3 and 13.4.
+ * Configuration changes in proposals and entries. Handles the older single-change format
+ * (ConfChange) and the newer list format (ConfChangeV2) uniformly. docs/spec/raft.md 13.3 and 13.4.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -16,7 +16,7 @@ import {
   EntryType,
 } from "../messages.ts";
 
-/** Either form; the list form is the one that has `changes`. */
+/** A change in either format. Only ConfChangeV2 has `changes`. */
 export type AnyConfChange = ConfChange | ConfChangeV2;
 
 /** How a change is carried out. */
@@ -25,7 +25,7 @@ export type ChangeKind =
   | { readonly kind: "enter-joint"; readonly autoLeave: boolean }
   | { readonly kind: "leave-joint" };
 
-/** The same change in the list form. */
+/** Converts a change to ConfChangeV2. */
 export function toConfChangeV2(change: AnyConfChange): ConfChangeV2 {
   if ("changes" in change) return change;
   return {
@@ -35,7 +35,7 @@ export function toConfChangeV2(change: AnyConfChange): ConfChangeV2 {
   };
 }
 
-/** An unknown transition is an assertion. */
+/** Classifies a change. Throws an AssertionError for an unknown transition. */
 export function changeKind(change: ConfChangeV2): ChangeKind {
   const { transition, changes } = change;
   if (transition === ConfChangeTransition.ConfChangeTransitionAuto) {
@@ -52,7 +52,9 @@ export function changeKind(change: ConfChangeV2): ChangeKind {
   }
 }
 
-/** The entry that proposes a change: the older form travels as the older entry type. */
+/**
+ * Returns the entry that proposes a change. The older ConfChange format uses the older entry type.
+ */
 export function encodeConfChange(change: AnyConfChange): Entry {
   if ("changes" in change) {
     return createEntry(EntryType.EntryConfChangeV2, raftpb.encodeConfChangeV2(change));
@@ -60,7 +62,7 @@ export function encodeConfChange(change: AnyConfChange): Entry {
   return createEntry(EntryType.EntryConfChange, raftpb.encodeConfChange(change));
 }
 
-/** The proposal by which a leader leaves a joint configuration: no data at all. */
+/** Returns the empty entry that a leader proposes to leave a joint configuration. */
 export function leaveJointEntry(): Entry {
   return createEntry(EntryType.EntryConfChangeV2, null);
 }
@@ -69,7 +71,10 @@ export function isConfChangeEntry(entry: Entry): boolean {
   return entry.Type === EntryType.EntryConfChange || entry.Type === EntryType.EntryConfChangeV2;
 }
 
-/** The change in an entry that isConfChangeEntry() accepts. Damaged data is an assertion. */
+/**
+ * Decodes an entry that isConfChangeEntry() accepts. Throws an AssertionError if the data is
+ * corrupt.
+ */
 export function decodeConfChange(entry: Entry): AnyConfChange {
   const data = entry.Data ?? new Uint8Array(0);
   try {

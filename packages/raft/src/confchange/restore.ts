@@ -1,6 +1,6 @@
 /**
- * Rebuilds a configuration from the form that snapshots carry, through the ordinary changes, so
- * that only configurations that changes can reach are accepted. docs/spec/raft.md 13.8.
+ * Rebuilds a configuration from a snapshot's ConfState by replaying ordinary changes, so that only
+ * reachable configurations are accepted. docs/spec/raft.md 13.8.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -18,7 +18,10 @@ import {
   simpleChange,
 } from "./changer.ts";
 
-/** A ConfState that no sequence of changes produces is an assertion. */
+/**
+ * Restores the membership from `state`. Throws an AssertionError if no sequence of changes produces
+ * that ConfState.
+ */
 export function restoreMembership(state: ConfState, fresh: NewMember): Membership {
   let membership: Membership = { configuration: EMPTY_CONFIGURATION, members: [] };
   try {

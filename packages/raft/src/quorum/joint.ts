@@ -1,16 +1,16 @@
 /**
- * Decisions of two sets of voters that must both agree, as while a configuration changes.
- * docs/spec/raft.md 11.8 and 11.9.
+ * Joint quorums: decisions that need a majority of two sets of voters, as during a configuration
+ * change. docs/spec/raft.md 11.8 and 11.9.
  */
 
 import type { VoteResult } from "./majority.ts";
 
-/** Only what both halves have committed is committed. */
+/** Returns the highest index that both halves have committed. */
 export function jointCommitted(halves: { incoming: number; outgoing: number }): number {
   return Math.min(halves.incoming, halves.outgoing);
 }
 
-/** Won if both halves won, lost as soon as one is lost. */
+/** Combines two vote results: won if both halves won, lost if either lost, otherwise pending. */
 export function jointVote(halves: { incoming: VoteResult; outgoing: VoteResult }): VoteResult {
   const { incoming, outgoing } = halves;
   if (incoming === outgoing) return incoming;

@@ -1,8 +1,8 @@
 /**
- * Arithmetic of one set of voters that decides by majority. docs/spec/raft.md 11.8 and 11.9.
+ * Majority quorum calculations for one set of voters. docs/spec/raft.md 11.8 and 11.9.
  *
- * An empty set decides nothing and blocks nothing: its committed index is infinite and every vote
- * is won, so that it can stand for the absent half of a configuration that is not joint.
+ * An empty set is neutral: its committed index is infinite and it wins every vote. It can therefore
+ * represent the absent half of a non-joint configuration.
  */
 
 export type VoteResult = "pending" | "lost" | "won";
@@ -19,7 +19,7 @@ export function majorityOf(votersCount: number): number {
 export function majorityCommitted(acknowledged: number[]): number {
   const count = acknowledged.length;
   if (count === 0) return Number.POSITIVE_INFINITY;
-  // Insertion sort: a handful of elements, nearly sorted, no callback.
+  // Insertion sort: the list is short and nearly sorted, and this avoids a comparator callback.
   for (let i = 1; i < count; i++) {
     const value = acknowledged[i]!;
     let slot = i;
@@ -32,7 +32,7 @@ export function majorityCommitted(acknowledged: number[]): number {
   return acknowledged[count - majorityOf(count)]!;
 }
 
-/** What the votes so far decide; voters that have not answered are `missing`. */
+/** Returns the result of the votes so far. `missing` counts the voters that have not responded. */
 export function majorityVote(votes: {
   readonly granted: number;
   readonly rejected: number;

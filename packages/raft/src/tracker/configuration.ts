@@ -1,9 +1,10 @@
 /**
- * A configuration: who votes, who only listens. docs/spec/raft.md 13.1.
+ * A cluster configuration: the voters and learners. docs/spec/raft.md 13.1.
  *
- * Values are immutable and their lists ascending. The outgoing half is non-empty exactly while
- * the configuration is joint; only then may `learnersNext` (voters of the outgoing half that will
- * become learners) be non-empty or `autoLeave` true. Learners vote in neither half.
+ * Values are immutable and their lists are sorted in ascending order. The outgoing half is
+ * non-empty if and only if the configuration is joint. Only then may `learnersNext` (outgoing
+ * voters that will become learners) be non-empty or `autoLeave` be true. Learners vote in neither
+ * half.
  */
 
 import type { ConfState } from "../messages.ts";
@@ -13,7 +14,7 @@ export interface Configuration {
   readonly votersOutgoing: readonly bigint[];
   readonly learners: readonly bigint[];
   readonly learnersNext: readonly bigint[];
-  /** The leader leaves the joint state as soon as it may. */
+  /** Whether the leader leaves the joint configuration automatically, as soon as it can. */
   readonly autoLeave: boolean;
 }
 
@@ -40,7 +41,7 @@ export function allVoters(configuration: Configuration): readonly bigint[] {
   return sortedIds([...configuration.voters, ...configuration.votersOutgoing]);
 }
 
-/** The form that travels in snapshots. */
+/** Converts to the ConfState stored in snapshots. */
 export function toConfState(configuration: Configuration): ConfState {
   return {
     voters: [...configuration.voters],
@@ -69,7 +70,7 @@ function sameIds(a: readonly bigint[], b: readonly bigint[]): boolean {
   return left.length === right.length && left.every((id, i) => id === right[i]);
 }
 
-/** One line as etcd prints it. */
+/** Formats a configuration on one line, as etcd does. */
 export function renderConfiguration(configuration: Configuration): string {
   let text = `voters=${idList(configuration.voters)}`;
   if (isJoint(configuration)) text += `&&${idList(configuration.votersOutgoing)}`;

@@ -1,9 +1,8 @@
 /**
- * The window of appends sent to one follower and not yet acknowledged: for each message the index
- * of its last entry and its payload bytes, oldest first, in a ring that grows as needed up to the
- * cap on messages. docs/spec/raft.md 11.6.
+ * The window of in-flight appends to one follower. Stores each message's last index and payload
+ * size, oldest first, in a ring buffer that grows up to the message limit. docs/spec/raft.md 11.6.
  *
- * Indexes are strictly ascending. The byte cap is soft: one message may overshoot it.
+ * Indexes are strictly ascending. The byte limit is soft: one message may exceed it.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -30,7 +29,7 @@ export class Inflights {
     return this.count >= this.maxMessages || (this.maxBytes !== 0 && this.bytes >= this.maxBytes);
   }
 
-  /** Records a message. Adding to a full window is an assertion. */
+  /** Records a sent message. Throws an AssertionError if the window is full. */
   add(lastIndex: number, bytes: number): void {
     if (this.isFull()) throw new AssertionError("cannot add into a full inflights window");
     if (this.count === this.#capacity) this.#grow();

@@ -1,10 +1,9 @@
 /**
- * The active configuration, the progress of every member of it, and the votes of an election.
- * Decides what is committed, whether an election is won, whether a quorum is alive.
- * docs/spec/raft.md 11 and 13.1.
+ * Tracks the active configuration, each member's progress and election votes. Computes the commit
+ * index, election results and quorum liveness. docs/spec/raft.md 11 and 13.1.
  *
- * The members are exactly the voters of both halves and the learners, in ascending order of id;
- * whoever sends or logs member by member walks that list, so that runs can be repeated.
+ * `members` holds exactly the voters of both halves and the learners, sorted by id. Code that sends
+ * or logs per member iterates over that list, so that runs are deterministic.
  */
 
 import { jointCommitted, jointVote } from "../quorum/joint.ts";
@@ -16,7 +15,7 @@ export class ProgressTracker {
   configuration: Configuration = EMPTY_CONFIGURATION;
   /** Ascending by id. */
   members: readonly Progress[] = [];
-  /** The progress of the local member, if it is one. */
+  /** The local member's progress, or null if it is not in the configuration. */
   self: Progress | null = null;
   readonly #selfId: bigint;
   readonly #votes = new Map<bigint, boolean>();
@@ -36,7 +35,10 @@ export class ProgressTracker {
     this.#outgoing = this.#progressOf(configuration.votersOutgoing);
   }
 
-  /** A scan: memberships are small, and comparing beats hashing 64-bit ids. */
+  /**
+   * Finds a member by linear scan. Clusters are small, and comparing 64-bit ids is faster than
+   * hashing them.
+   */
   find(id: bigint): Progress | null {
     const members = this.members;
     for (let i = 0; i < members.length; i++) {
@@ -66,7 +68,7 @@ export class ProgressTracker {
     });
   }
 
-  /** True if a quorum was heard from since the last check. */
+  /** Whether a quorum has been active since the last check. */
   isQuorumActive(): boolean {
     return this.#decide((progress) => progress.recentActive) === "won";
   }
@@ -75,17 +77,17 @@ export class ProgressTracker {
     this.#votes.clear();
   }
 
-  /** The first answer of a member counts; later ones change nothing. */
+  /** Records a member's vote. Only its first vote is counted. */
   recordVote(id: bigint, isGranted: boolean): void {
     if (!this.#votes.has(id)) this.#votes.set(id, isGranted);
   }
 
-  /** The answer that counts, or null before there is one. */
+  /** Returns the member's recorded vote, or null if it has not voted. */
   recordedVote(id: bigint): boolean | null {
     return this.#votes.get(id) ?? null;
   }
 
-  /** Votes of members that are not learners, and what they decide. */
+  /** Counts the votes of non-learners and returns the counts and the result. */
   tallyVotes(): { granted: number; rejected: number; result: VoteResult } {
     let granted = 0;
     let rejected = 0;

@@ -1,12 +1,13 @@
 /**
- * What a leader knows of one follower, and how fast it may send to it. docs/spec/raft.md 11.
+ * The leader's replication and flow-control state for one follower. docs/spec/raft.md 11.
  *
- * - probe: the follower's log is not located yet; one append with entries, then wait for an answer.
- * - replicate: appends are streamed, `next` runs ahead of what is acknowledged.
- * - snapshot: a snapshot is on its way; no appends at all until it is acknowledged or failed.
+ * - probe: the follower's last matching index is unknown. Send one append with entries, then wait
+ *   for the response.
+ * - replicate: appends are pipelined, and `next` runs ahead of the acknowledgements.
+ * - snapshot: a snapshot is in flight. No appends are sent until it is acknowledged or fails.
  *
- * Invariants: match < next; pendingSnapshot > 0 exactly in state snapshot; inflights are empty
- * unless in state replicate, ascending, and within (match, next).
+ * Invariants: match < next; pendingSnapshot > 0 if and only if the state is snapshot; inflights are
+ * empty unless the state is replicate, ascending, and within (match, next).
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -16,18 +17,20 @@ export type ProgressState = "probe" | "replicate" | "snapshot";
 
 export class Progress {
   readonly id: bigint;
-  /** The follower's log equals the leader's up to here. */
+  /** Highest index up to which the follower's log is known to match the leader's. */
   match = 0;
   /** The next index to send. */
   next: number;
   state: ProgressState = "probe";
-  /** Index of the snapshot on its way, else 0. */
+  /** Index of the in-flight snapshot, or 0. */
   pendingSnapshot = 0;
-  /** Something was heard since the last quorum check. */
+  /** Whether the follower has responded since the last quorum check. */
   recentActive: boolean;
-  /** Sending appends waits for an answer (probe sent, or window full). */
+  /**
+   * Whether appends are paused until a response arrives (a probe was sent or the window is full).
+   */
   isFlowPaused = false;
-  /** The highest commit index that the follower was told and could use. */
+  /** The highest commit index sent to the follower that it could use. */
   sentCommit = 0;
   /** Position up to which the follower has confirmed reads; see read-queue.ts. */
   readPosition = 0;
@@ -50,7 +53,7 @@ export class Progress {
     this.inflights = start.inflights;
   }
 
-  /** Forgets everything but the id and the learner flag, as a new term begins. */
+  /** Resets the replication state for a new term. Keeps the id and the learner flag. */
   reset(at: { readonly match: number; readonly next: number }): void {
     this.match = at.match;
     this.next = at.next;
@@ -64,7 +67,7 @@ export class Progress {
   }
 
   becomeProbe(): void {
-    // A snapshot that arrived makes the entries up to it superfluous, whatever was acknowledged.
+    // A delivered snapshot covers all entries up to its index, regardless of what was acknowledged.
     const known =
       this.state === "snapshot" ? Math.max(this.match, this.pendingSnapshot) : this.match;
     this.#enter("probe");
@@ -88,7 +91,7 @@ export class Progress {
     return this.state === "snapshot" || this.isFlowPaused;
   }
 
-  /** Accounts for an append that was just sent, perhaps without entries. */
+  /** Records an append that was just sent, which may be empty. */
   sentEntries(entriesCount: number, payloadBytes: number): void {
     switch (this.state) {
       case "replicate":
@@ -106,7 +109,10 @@ export class Progress {
     }
   }
 
-  /** An append up to `index` was accepted. False if that is no news. */
+  /**
+   * Records that the follower accepted entries up to `index`. Returns false if that was already
+   * known.
+   */
   maybeUpdate(index: number): boolean {
     if (index <= this.match) return false;
     this.match = index;
@@ -116,8 +122,8 @@ export class Progress {
   }
 
   /**
-   * An append with this previous index was rejected; `hint` is the best guess where the logs
-   * meet. False if the answer is stale.
+   * Handles a rejected append whose previous index was `rejected`. `hint` is the best guess at
+   * where the logs match. Returns false if the response is stale.
    */
   maybeDecrease(answer: { readonly rejected: number; readonly hint: number }): boolean {
     const { rejected, hint } = answer;
@@ -133,7 +139,7 @@ export class Progress {
     return true;
   }
 
-  /** True if telling this commit index would teach the follower something it can use. */
+  /** Whether sending `commit` could advance the follower's commit index. */
   canBumpCommit(commit: number): boolean {
     return commit > this.sentCommit && this.sentCommit < this.next - 1;
   }
@@ -172,7 +178,7 @@ const stateNames: { readonly [State in ProgressState]: string } = {
   snapshot: "StateSnapshot",
 };
 
-/** One line as etcd prints it, without the id. */
+/** Formats a progress on one line, as etcd does, without the id. */
 export function renderProgress(progress: Progress): string {
   let text = `${stateNames[progress.state]} match=${progress.match} next=${progress.next}`;
   if (progress.isLearner) text += " learner";

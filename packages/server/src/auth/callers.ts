@@ -1,10 +1,11 @@
 /**
- * Who calls: the user of a token, or of a client certificate, or nobody. docs/spec/api.md 8.4.
+ * Identifies the caller of a request by its token or client certificate, or as anonymous.
+ * docs/spec/api.md 8.4.
  *
- * Without auth nobody is asked: `of` gives null, and nothing is checked. A simple token names the
- * index of the log that it rests on; while this member has not applied that, the token cannot be
- * judged (`isEarly`), and the call waits for a read index, after which every token that a member
- * ever gave out is known here. A signed token (--auth-token=jwt) is judged by itself.
+ * With auth disabled, `of` returns null and nothing is checked. A simple token contains the log
+ * index that it depends on. Until this member has applied that index, the token cannot be validated
+ * (`isEarly`) and the call waits for a read index, after which every token issued by any member is
+ * known locally. A signed token (--auth-token=jwt) is self-contained.
  */
 
 import type { CallContext, Peer } from "@kvorum/http2";
@@ -25,11 +26,11 @@ type Credentials = Pick<CallContext, "metadata" | "peer">;
 export interface CallersOptions {
   readonly auth: Auth;
   readonly appliedIndex: () => number;
-  /** Monotonic. */
+  /** Monotonic clock. */
   readonly nowMs: () => number;
-  /** Unless --auth-token=simple: then no other tokens are valid. */
+  /** Set unless --auth-token=simple. If set, only its tokens are valid. */
   readonly tokens?: TokenAuthority | null;
-  /** --client-cert-auth: the common name of a certificate is a user. */
+  /** --client-cert-auth: treat a certificate's common name as a user name. */
   readonly trustsCertificates: boolean;
 }
 
@@ -37,7 +38,7 @@ export class Callers {
   readonly #options: CallersOptions;
   readonly #auth: Auth;
   readonly #tokens: TokenAuthority | null;
-  /** Callers of the current auth revision by name, so that a busy one costs no object a call. */
+  /** Callers at the current auth revision, cached by name to avoid an allocation per call. */
   readonly #named = new Map<string, Caller>();
   #namedRevision = 0;
   /** The identities of local calls. A peer on the network never has one. */
@@ -54,19 +55,20 @@ export class Callers {
     this.#assigned.set(peer, identity);
   }
 
-  /** The token of the call is one that this member may not have heard of yet. */
+  /** Whether the call's token may come from an entry that this member has not applied yet. */
   isEarly(call: Credentials): boolean {
     if (!this.#auth.isEnabled || this.#tokens !== null) return false;
     const token = tokenOf(call);
     if (token === undefined || this.#auth.tokens.isKnown(token)) return false;
     const index = tokenIndex(token);
-    // Tokens of clusters from 3.5 on name the entry before their own.
+    // In clusters from 3.5 on, a token contains the index of the entry before its own.
     return index !== null && index >= this.#options.appliedIndex();
   }
 
   /**
-   * Whom the call comes from, with the auth revision that counts for it; the name is empty for
-   * nobody. Null while auth is off. @throws RequestError InvalidAuthToken.
+   * Returns the caller and the auth revision that applies to it, or null if auth is disabled. An
+   * anonymous caller has an empty name.
+   * @throws RequestError InvalidAuthToken.
    */
   of(call: Credentials): Caller | null {
     const auth = this.#auth;
@@ -85,27 +87,28 @@ export class Callers {
   }
 
   /**
-   * Whom an entry of the call is checked for. Auth that is off here may be on when the entry is
-   * applied: a certificate's user counts then too. Who has a token gets a new one, and comes back.
-   * @param caller - what `of` gave for the call.
+   * Returns the caller against which the call's log entry is authorized. Auth may be disabled now
+   * but enabled by the time the entry is applied, so a certificate's user is recorded either way. A
+   * client with a token gets a new token and retries.
+   * @param caller - the result of `of` for the call.
    */
   ofEntry(call: Credentials, caller: Caller | null): Caller | null {
     if (caller !== null || !this.#options.trustsCertificates) return caller;
     return tokenOf(call) === undefined ? this.#certified(call) : null;
   }
 
-  /** The user that the certificate of the connection names, where it may. */
+  /** Returns the user named by the connection's certificate, if certificate auth applies. */
   #certified(call: Credentials): Caller | null {
     if (!this.#options.trustsCertificates) return null;
     const { tlsCommonName } = call.peer;
-    // The gateway has a certificate of its own, which is no user's.
+    // The gateway's own certificate does not identify a user.
     const isGateway = call.metadata("grpcgateway-accept") !== undefined;
     return tlsCommonName === null || isGateway ? null : this.#byName(tlsCommonName);
   }
 
   /**
-   * Whom a token names that another member passes on, "" for none: one of the log counts whatever
-   * tokens clients get. As `of` otherwise.
+   * Like `of`, for a token forwarded by another member ("" if there is none). A token from the log
+   * is accepted regardless of the token type issued to clients.
    */
   ofPassedToken(text: string): Caller | null {
     if (!this.#auth.isEnabled) return null;
@@ -135,7 +138,10 @@ export class Callers {
     return caller;
   }
 
-  /** For what any user may do. @throws RequestError InvalidAuthToken, UserEmpty. */
+  /**
+   * Authorizes an operation that any user may perform.
+   * @throws RequestError InvalidAuthToken, UserEmpty.
+   */
   known(call: Credentials): Caller | null {
     const caller = this.of(call);
     if (caller !== null) this.#auth.checkKnown(caller);
@@ -143,7 +149,7 @@ export class Callers {
   }
 
   /**
-   * For what only role root may do.
+   * Authorizes an operation that requires the root role.
    * @throws RequestError InvalidAuthToken, UserEmpty, UserNotFound, PermissionDenied.
    */
   admin(call: Credentials): Caller | null {

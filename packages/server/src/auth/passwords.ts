@@ -1,9 +1,9 @@
 /**
- * Hashing and verifying passwords, off the main thread and a few at a time
- * (docs/spec/reliability.md 11): a client that logs in without end gets slower, while the log and
- * everybody else go on.
+ * Hashes and verifies passwords off the main thread with limited concurrency
+ * (docs/spec/reliability.md 11). A client that floods the server with logins slows down without
+ * blocking the WAL or other clients.
  *
- * The hashes are bcrypt's text as Go writes it ($2a$), so that members of etcd can verify them.
+ * Hashes use Go's bcrypt format ($2a$), so that etcd members can verify them.
  */
 
 import { createHmac, randomBytes } from "node:crypto";
@@ -21,24 +21,29 @@ import {
 
 let loaded: typeof bcryptLibrary | null = null;
 
-/** Loaded with the first password: most members never see one. */
+/** Loads bcrypt lazily, because most members never handle a password. */
 function bcrypt(): typeof bcryptLibrary {
   loaded ??= createRequire(import.meta.url)("@node-rs/bcrypt") as typeof bcryptLibrary;
   return loaded;
 }
 
-/** The library marks its hashes $2b$, Go $2a$; up to 72 bytes of password they are the same. */
+/**
+ * Converts the library's $2b$ prefix to Go's $2a$. The two are equivalent for passwords of up to 72
+ * bytes.
+ */
 function asGoWrites(hash: string): string {
   return `$2a${hash.slice("$2b".length)}`;
 }
 
-/** The slow part; production has bcrypt's, tests and the simulator their own. */
+/**
+ * The expensive hash function. Production uses bcrypt; tests and the simulator supply their own.
+ */
 export interface PasswordAlgorithm {
   hash(password: string): Promise<string>;
   verify(password: string, hash: string): Promise<boolean>;
 }
 
-/** @param options.cost - 4 to 31: the logarithm of the rounds. */
+/** @param options.cost - the logarithm of the number of rounds, from 4 to 31. */
 export function bcryptAlgorithm({ cost }: { cost: number }): PasswordAlgorithm {
   return {
     hash: async (password) => asGoWrites(await bcrypt().hash(password, cost)),
@@ -47,8 +52,8 @@ export function bcryptAlgorithm({ cost }: { cost: number }): PasswordAlgorithm {
 }
 
 /**
- * For passwords that members of etcd 3.4 put into the log in clear: at once, on the main thread,
- * since apply waits for it.
+ * Hashes the plaintext passwords that etcd 3.4 members write to the log. Runs synchronously on the
+ * main thread, because apply waits for the result.
  */
 export function bcryptHasher({ cost }: { cost: number }): PasswordHasher {
   return {
@@ -56,7 +61,7 @@ export function bcryptHasher({ cost }: { cost: number }): PasswordHasher {
   };
 }
 
-/** Someone's interest in the result; once closed, work that has not begun is dropped. */
+/** The call that is waiting for a result. Once it closes, its queued work is dropped. */
 export interface PasswordCall {
   readonly isOpen: boolean;
 }
@@ -68,7 +73,7 @@ export class Passwords {
   /** Keyed hashes of the pairs of bcrypt hash and password that are known to match. */
   readonly #remembered = new Set<string>();
   #secret: Buffer | null = null;
-  /** What unknown users are verified against; made when first needed. */
+  /** The dummy hash that unknown users are verified against. Created lazily. */
   #decoy: Promise<string> | null = null;
 
   constructor(algorithm: PasswordAlgorithm) {
@@ -76,7 +81,7 @@ export class Passwords {
   }
 
   /**
-   * Resolves with the text to store; null where the call ended first. Rejects with RequestError
+   * Resolves with the hash to store, or null if the call closed first. Rejects with RequestError
    * PasswordTooLong, TooManyRequests.
    */
   hash(password: string, call: PasswordCall): Promise<string | null> {
@@ -87,8 +92,8 @@ export class Passwords {
   }
 
   /**
-   * Resolves with whether the password is the one; null where the call ended first. An unknown
-   * user (`stored` null) takes as long as a known one. Rejects with RequestError TooManyRequests.
+   * Resolves with whether the password matches, or null if the call closed first. An unknown user
+   * (`stored` is null) takes as long as a known one. Rejects with RequestError TooManyRequests.
    */
   verify(password: string, stored: string | null, call: PasswordCall): Promise<boolean | null> {
     return this.#enqueue(call, async () => {

@@ -1,8 +1,8 @@
 /**
- * Who wants a learner promoted, told from member to member: the one that was asked has checked its
- * caller, but the leader, whose peer port anybody may reach, checks again. What the caller's token
- * cannot say, as for the user of a certificate, a new token of the log says: every member knows it.
- * docs/spec/peer-protocol.md 8.4.
+ * Forwards the identity of a caller that promotes a learner. The member that received the request
+ * has authorized the caller, but the leader checks again because its peer port may be open to
+ * anyone. If the caller has no token (a certificate user, for example), a new one is issued through
+ * the log, so that every member knows it. docs/spec/peer-protocol.md 8.4.
  */
 
 import type { CallContext } from "@kvorum/http2";
@@ -26,8 +26,9 @@ interface Answering {
 }
 
 /**
- * What the leader gets to know the caller by, made when it is needed; "" while auth is off.
- * @param newPrefix - letters that nobody can guess
+ * Returns a function that lazily creates the token that identifies the caller to the leader. The
+ * token is "" if auth is disabled.
+ * @param newPrefix - generates an unguessable token prefix.
  */
 export function promotionCredentials(
   member: Asked,
@@ -50,9 +51,12 @@ export function promotionCredentials(
   return () => (made ??= make());
 }
 
-/** @throws RequestError where auth is on and the token is not that of a user with role root. */
+/**
+ * @throws RequestError if auth is enabled and the token does not belong to a user with the root
+ *   role.
+ */
 export async function checkPromotion(member: Answering, token: string): Promise<void> {
-  // The token may be as new as the question.
+  // The token may have been issued just before this request.
   await new Promise<void>((resolve, reject) => {
     member.afterReadIndex((error) => {
       if (error === null) resolve();

@@ -1,7 +1,7 @@
 /**
- * From `--auth-token=jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m` to keys. The shape
- * of the flag has been checked before (config/start-checks.ts); here the files are read, and every
- * key must be one that the algorithm can use: a first token is made with it.
+ * Loads the keys for `--auth-token=jwt,sign-method=RS256,pub-key=FILE,priv-key=FILE,ttl=10m`. The
+ * flag's syntax has already been validated (config/start-checks.ts). This module reads the files
+ * and checks that each key suits the algorithm, including by signing a test token.
  */
 
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
@@ -27,7 +27,7 @@ const CURVES: { readonly [algorithm: string]: string } = {
 };
 
 /**
- * Null for any other kind of token.
+ * Returns the JWT options, or null for any other token type.
  * @throws TokenOptionsError.
  */
 export function signedTokenOptions(
@@ -53,7 +53,7 @@ export function signedTokenOptions(
     };
     const keys = keysOf(algorithm, read("priv-key"), read("pub-key"));
     const made = { algorithm, ttlSeconds, ...keys };
-    // A key may be of the right kind and yet too small for the algorithm's hash.
+    // A key of the right type may still be too small for the algorithm's hash.
     if (keys.signingKey !== null) new SignedTokens({ ...made, wallMs: () => 0 }).issue("", 0);
     return made;
   } catch (error) {

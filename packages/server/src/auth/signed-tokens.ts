@@ -1,15 +1,17 @@
 /**
- * Tokens that carry their user: JSON web tokens (RFC 7519) in compact form, signed with one
- * algorithm that the configuration fixes. docs/spec/api.md 8.3.
+ * Self-contained tokens: JSON Web Tokens (RFC 7519) in compact serialization, signed with the one
+ * configured algorithm. docs/spec/api.md 8.3.
  *
  *   base64url({"alg":"RS256","typ":"JWT"}) "." base64url(claims) "." base64url(signature)
- *   claims: username (text), revision (number), exp (Unix seconds); nbf is heeded where it is there
+ *   claims: username (string), revision (number), exp (Unix seconds); nbf is honored if present
  *
- * Nothing is kept but what has been verified: a token is valid until it expires, on every member
- * that has the key, and every change of users or roles makes it stale (its revision is checked,
- * not the present one). The header's algorithm must be the configured one and chooses nothing.
+ * The only state is a cache of verified tokens. A token is valid until it expires on every member
+ * that has the key. Any change to users or roles makes it stale, because authorization uses the
+ * token's revision rather than the current one. The header's algorithm must match the configured
+ * one and never selects the algorithm.
  *
- * Node's own crypto signs and verifies, synchronously: some 50 us for a token that is not known.
+ * Signing and verification use Node's crypto synchronously, which takes about 50 us for an uncached
+ * token.
  */
 
 import { constants, createHmac, type KeyObject, sign, timingSafeEqual, verify } from "node:crypto";
@@ -17,15 +19,21 @@ import { RequestError } from "@kvorum/proto";
 import type { Caller } from "@kvorum/store";
 import { MAX_VERIFIED_TOKENS } from "./limits.ts";
 
-/** Tokens that do not come from the log. */
+/** Issues and validates tokens that do not come from the log. */
 export interface TokenAuthority {
-  /** The token of a user who has proved who they are. @throws RequestError. */
+  /**
+   * Issues a token for an authenticated user.
+   * @throws RequestError.
+   */
   issue(username: string, revision: number): string;
-  /** Whom a token names, as of its auth revision. @throws RequestError InvalidAuthToken. */
+  /**
+   * Returns the token's user and auth revision.
+   * @throws RequestError InvalidAuthToken.
+   */
   callerOf(token: string): Caller;
 }
 
-/** With --auth-token="": nobody gets a token, and none is valid. */
+/** For --auth-token="": issues no tokens and accepts none. */
 export const noTokens: TokenAuthority = {
   issue: () => {
     throw new RequestError("AuthFailed");
@@ -35,10 +43,10 @@ export const noTokens: TokenAuthority = {
   },
 };
 
-/** RS, PS, ES or HS with 256, 384 or 512; EdDSA. */
+/** The algorithm is EdDSA, or RS, PS, ES or HS followed by 256, 384 or 512. */
 export interface SignedTokenOptions {
   readonly algorithm: string;
-  /** Null: this member can only verify. */
+  /** Null if this member can only verify tokens. */
   readonly signingKey: KeyObject | null;
   readonly verifyingKey: KeyObject;
   readonly ttlSeconds: number;
@@ -62,7 +70,7 @@ export class SignedTokens implements TokenAuthority {
     this.#options = options;
   }
 
-  /** @throws RequestError VerifyOnlyKey where there is no key to sign with. */
+  /** @throws RequestError VerifyOnlyKey if there is no signing key. */
   issue(username: string, revision: number): string {
     const { algorithm, signingKey, ttlSeconds, wallMs } = this.#options;
     if (signingKey === null) throw new RequestError("VerifyOnlyKey");
@@ -141,7 +149,7 @@ function isSealed(algorithm: string, key: KeyObject, text: string, sealed: Buffe
   return verify(hash, Buffer.from(text), withPadding(algorithm, key), sealed);
 }
 
-/** Null for EdDSA, which hashes by itself. */
+/** Returns the algorithm's digest name, or null for EdDSA, which hashes internally. */
 function hashOf(algorithm: string): string | null {
   return algorithm === "EdDSA" ? null : `sha${algorithm.slice(2)}`;
 }
@@ -154,6 +162,6 @@ function withPadding(algorithm: string, key: KeyObject) {
       saltLength: constants.RSA_PSS_SALTLEN_DIGEST,
     };
   }
-  // Not the DER form that is usual elsewhere.
+  // JWT does not use the usual DER encoding for ECDSA signatures.
   return algorithm.startsWith("ES") ? { key, dsaEncoding: "ieee-p1363" as const } : { key };
 }

@@ -1,4 +1,4 @@
-/** The part of a simple token that nobody can guess: 16 letters, some 91 bits. */
+/** The random part of a simple token: 16 letters, about 91 bits of entropy. */
 
 import { randomInt } from "node:crypto";
 import { TOKEN_PREFIX_LETTERS } from "./limits.ts";

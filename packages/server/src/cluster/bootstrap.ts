@@ -1,13 +1,13 @@
 /**
- * Who a member is that starts without data: one of those that bootstrap a cluster, or one that a
- * running cluster has been told of. docs/spec/apply.md 7 ("Joining") and 8;
+ * Determines the identity of a member that starts without data, either as an initial member of a
+ * new cluster or as one added to a running cluster. docs/spec/apply.md 7 ("Joining") and 8;
  * docs/spec/peer-protocol.md 8.1 and 10; docs/spec/etcd-command.md 6.4.
  *
- * An initial member derives all ids from its flags; a joiner takes them from the cluster, and looks whether
- * its release may take part. Both ask the others whether this member has not run before: with an
- * emptied data directory it must not vote again under its old id.
+ * An initial member derives all IDs from its flags. A joining member fetches them from the cluster
+ * and checks version compatibility. Both ask the peers whether this member has run before, because
+ * a member whose data directory was wiped must not vote again under its old ID.
  *
- * Nothing is written here. Refusals are logged as etcd logs them.
+ * This module writes nothing. Rejections are logged as etcd logs them.
  */
 
 import { createHash, randomUUID } from "node:crypto";
@@ -51,17 +51,17 @@ export interface BootstrapPorts {
   readonly log: Logger;
 }
 
-/** How long each member is waited for that may know this one as started. */
+/** Per-peer timeout for checking whether this member has already been started. */
 const FOUNDED_TIMEOUT_MS = 1000;
-/** How long a joiner waits for the membership from each URL. */
+/** Per-URL timeout for fetching the membership when joining. */
 const MEMBERS_TIMEOUT_MS = 10_000;
 const JOIN_AS_LEARNER =
   "add it with 'etcdctl member add --learner', start it, and promote it with 'etcdctl member promote'";
 const OLDEST_CLUSTER: MinorVersion = { major: 3, minor: 0 };
 
 /**
- * The bootstrap that the settings ask for, or null where it is refused, which has been logged.
- * Call it only when there is no write-ahead log yet.
+ * Returns the bootstrap that the settings specify, or logs the reason and returns null if it is
+ * rejected. Call it only if there is no write-ahead log yet.
  */
 export async function decideBootstrap(
   config: BootstrapConfig,
@@ -80,8 +80,8 @@ export async function decideBootstrap(
 const sha1 = (bytes: Uint8Array): Uint8Array => createHash("sha1").update(bytes).digest();
 
 /**
- * The bootstrap of a new cluster, derived from the settings alone, which checkFreshStart has
- * passed: the same on all initial members.
+ * Derives the bootstrap of a new cluster from the settings alone, so that all initial members
+ * agree. The settings must have passed checkFreshStart.
  */
 export function newBootstrap(
   config: Pick<BootstrapConfig, "name" | "initialCluster" | "initialClusterToken">,
@@ -100,9 +100,9 @@ export function newBootstrap(
 }
 
 /**
- * The bootstrap for a restart, in case a crash came between the making of the log and its first
- * entry; null where the settings tell of none. On every other restart they do not count, so what
- * is wrong with them refuses nothing. The ids, which are hashes, are only made for whoever asks.
+ * Returns the bootstrap to use on restart if a crash occurred between creating the WAL and writing
+ * its first entry, or null if the settings do not describe one. Other restarts ignore these
+ * settings, so invalid ones are not an error. The IDs are hashes and are computed lazily.
  */
 export function unfinishedBootstrap(
   config: Parameters<typeof newBootstrap>[0] & Pick<BootstrapConfig, "initialClusterState">,
@@ -145,10 +145,10 @@ async function foundNew(
 }
 
 /**
- * Whether any of the others knows the member as one that has run: then it had data, and what it
- * acknowledged or voted with them must not be forgotten. All are asked, where etcd takes the first
- * answer, and asks initial members only: one that lags, or that was emptied as well, does not know yet
- * what the next one does.
+ * Whether any peer knows that this member has run before. If so, the member had data, and its
+ * acknowledgements and votes must not be lost. etcd takes the first response and checks only for
+ * initial members. This queries every peer, because one that lags or was also wiped may not know
+ * what another does.
  */
 async function hasBeenStarted(
   memberId: bigint,
@@ -157,7 +157,7 @@ async function hasBeenStarted(
 ): Promise<boolean> {
   for (const url of urls) {
     const found = await askMembership([url], FOUNDED_TIMEOUT_MS, requests, () => {
-      // New members rarely start in the same instant: silence is the usual answer.
+      // New members rarely start simultaneously, so a failed request is normal.
     });
     const known = found?.members.find(({ ID }) => ID === memberId);
     if (known !== undefined && known.clientURLs.length > 0) return true;
@@ -194,7 +194,7 @@ async function inMemoryJoinRefusal(
       ID === own.ID
         ? { members }
         : await askMembership(peerURLs, MEMBERS_TIMEOUT_MS, requests, () => {
-            // The refusal below names the member.
+            // The error message below names the member.
           });
     if (view === null) {
       return `an --in-memory member can join only while all voters are reachable, and ${memberIdText(ID)} is not`;
@@ -258,7 +258,7 @@ async function joinExisting(
   };
 }
 
-/** Peer URLs of all members but one, sorted. */
+/** Returns the sorted peer URLs of all members except `ownName`. */
 function otherUrls(cluster: InitialCluster, ownName: string): readonly string[] {
   const urls: string[] = [];
   for (const [name, memberUrls] of cluster) if (name !== ownName) urls.push(...textsOf(memberUrls));
@@ -269,7 +269,7 @@ function textsOf(urls: readonly ServerUrl[]): readonly string[] {
   return urls.map(({ text }) => text);
 }
 
-/** The membership as the first URL has it that answers; null where none does. */
+/** Returns the membership from the first URL that responds, or null if none does. */
 async function askMembership(
   urls: readonly string[],
   timeoutMs: number,
@@ -288,8 +288,8 @@ async function askMembership(
 }
 
 /**
- * The member of the cluster that this one is: the listed members and those of the cluster must
- * pair up by their URLs. A text says why they do not.
+ * Finds this member in the cluster's membership. The configured members must match the cluster's
+ * members by URL. Returns an error message if they do not.
  */
 async function matchMembers(
   listed: InitialCluster,
@@ -319,8 +319,8 @@ async function matchMembers(
 }
 
 /**
- * An entry with the member's own URLs comes first: names of others, which may have no address
- * while those are down, are then not looked up.
+ * Moves the entry whose URLs equal the member's to the front. This avoids resolving other members'
+ * host names, which may have no address while those members are down.
  */
 function sameTextFirst(
   listed: InitialCluster,
@@ -348,7 +348,7 @@ async function memberDifference(
   return urlsDifference(urls, listed, resolveHost);
 }
 
-/** As etcd prints a cluster. */
+/** Formats a cluster as etcd does. */
 function membershipText({ clusterId, members }: PeerMembership): string {
   const texts = members.map(
     ({ ID, peerURLs, isLearner, name, clientURLs }) =>
@@ -359,8 +359,8 @@ function membershipText({ clusterId, members }: PeerMembership): string {
 }
 
 /**
- * Whether this release may take part: the cluster version that each reachable member reports lies
- * between 3.0 and the own minor version, one more while the cluster is being downgraded to it.
+ * Whether this release can join. The cluster version reported by each reachable member must be
+ * between 3.0 and the local minor version, or one minor version higher during a downgrade to it.
  */
 async function isCompatible(
   config: BootstrapConfig,
@@ -383,7 +383,8 @@ async function isCompatible(
   }
   const ownVersion = parseVersion(CLUSTER_VERSION);
   assert(ownVersion !== null, `own cluster version ${CLUSTER_VERSION}`);
-  // Answering that takes a quorum, which a cluster of one that grows to two has only with this member.
+  // The downgrade query needs a quorum, which a cluster growing from one member to two lacks
+  // without this member.
   const isNewer = [...reported.values()].some(({ cluster }) => {
     const version = cluster === null ? null : parseVersion(cluster);
     return version !== null && compareVersions(version, ownVersion) > 0;
@@ -425,7 +426,9 @@ async function isCompatible(
   return isAnyFit;
 }
 
-/** As the first member has it that says; releases before 3.5 do not. */
+/**
+ * Returns the downgrade status from the first member that reports it. Releases before 3.5 do not.
+ */
 async function isDowngradeEnabled(
   members: readonly etcdserverpb.Member[],
   requests: BootstrapPorts["requests"],

@@ -1,6 +1,6 @@
 /**
- * Bootstrap with members that are not in the settings: DNS or a discovery service has them. Whoever
- * runs the server brings the way to find them, since it needs a client.
+ * Bootstrap with members found through DNS or a discovery service instead of the settings. The code
+ * that runs the server supplies the discovery function, because it needs a client.
  */
 
 import { CorruptionError } from "@kvorum/base";
@@ -9,7 +9,7 @@ import type { Logger } from "@kvorum/telemetry";
 import type { ResolveHost } from "../config/initial-cluster.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 
-/** What takes the place of the settings of the same names. */
+/** Overrides the settings of the same names. */
 export interface DiscoveredCluster {
   readonly initialCluster: string;
   readonly initialClusterToken: string;
@@ -21,8 +21,8 @@ export interface DiscoveryPorts {
 }
 
 /**
- * Finds the members; called only where there are no data yet. Null: refused, and the reason has
- * been logged.
+ * Discovers the members. Called only if there is no data yet. On failure, logs the reason and
+ * resolves with null.
  */
 export type Discover = (
   config: ServerConfig,
@@ -33,12 +33,15 @@ export function isDiscoveryAskedFor({ discovery }: Pick<ServerConfig, "discovery
   return discovery.srvDomain !== "" || discovery.endpoints.length > 0 || discovery.url !== "";
 }
 
-/** Members register themselves, which each can do once. */
+/** Whether members register with a discovery service, which each can do only once. */
 export function isTokenNeeded({ discovery }: Pick<ServerConfig, "discovery">): boolean {
   return discovery.endpoints.length > 0 || discovery.url !== "";
 }
 
-/** Nothing was ever promised in the log. A damaged one is for the member's own start to judge. */
+/**
+ * Whether the WAL has no entries and no hard state. A corrupt WAL is left for member startup to
+ * handle.
+ */
 export function isEmptyLog(at: {
   readonly fileSystem: FileSystem;
   readonly directory: string;
@@ -49,7 +52,7 @@ export function isEmptyLog(at: {
     const { entries, hardState } = log.readFrom({ index: 0, term: 0 });
     return entries.length === 0 && hardState === null;
   } catch (error) {
-    // Also where it begins at a snapshot: then it is none that was just made.
+    // Also thrown if the WAL starts at a snapshot, in which case it is not newly created.
     if (error instanceof CorruptionError || error instanceof StorageError) return false;
     throw error;
   } finally {

@@ -1,6 +1,6 @@
 /**
- * Whether a member starts for the first time, and if so, with whom: its settings are completed by
- * discovery, where they ask for that, and judged by bootstrap.ts.
+ * Detects a member's first start and determines its initial cluster. Discovery completes the
+ * settings if configured, and bootstrap.ts validates them.
  */
 
 import { resolve } from "node:path";
@@ -30,7 +30,7 @@ interface FirstStartDependencies extends EventLoop {
   readonly storage?: { readonly fileSystem: FileSystem };
 }
 
-/** Who the member is where it has no data; null where its log says so. */
+/** Returns the identity of a member that has no data, or null if its WAL provides the identity. */
 export async function bootstrapOf(
   config: ServerConfig,
   logger: Logger,
@@ -38,7 +38,8 @@ export async function bootstrapOf(
   { tls, names }: { readonly tls: MemberTls; readonly names: AddressBook },
 ): Promise<Bootstrap | null> {
   if (hasWal(config, ports)) {
-    // A crash right after the log was made: who bootstraps by discovery has to find the others again.
+    // After a crash right after the WAL was created, a member that uses discovery must discover its
+    // peers again.
     const isUnfinished = isDiscoveryAskedFor(config) && isEmptyLog(logPlace(config, ports));
     if (!isUnfinished) return unfinishedBootstrap(config);
   }
@@ -53,7 +54,8 @@ export async function bootstrapOf(
       wakefulTimers.after(durationMs, done);
     });
   const resolveHost = async (name: string): Promise<string> => (await names.addresses(name))[0]!;
-  // Its patience ends after a time; the wait for the other members may take longer.
+  // Each phase gets a new resolver, because waiting for the other members can outlast a resolver's
+  // retry deadline.
   const patient = (): ResolveHost =>
     patientResolver(resolveHost, { clock: ports.clock, pause, log: logger });
   try {
@@ -70,7 +72,7 @@ export async function bootstrapOf(
   }
 }
 
-/** The cluster to bootstrap or join: as the settings have it, or as it is discovered. */
+/** Returns the cluster to bootstrap or join, from the settings or from discovery. */
 async function membersOf(
   config: ServerConfig,
   ports: Pick<FirstStartDependencies, "discover"> & DiscoveryPorts,
@@ -84,7 +86,7 @@ async function membersOf(
   return found;
 }
 
-/** There is a log, so that the member has run here before. */
+/** Whether a WAL exists, which means that the member has run here before. */
 export function hasWal(config: ServerConfig, ports: FirstStartDependencies): boolean {
   return Wal.exists(logPlace(config, ports));
 }

@@ -1,7 +1,7 @@
 /**
- * Addresses of host names while a member starts without data, as etcd looks for them: a name that
- * is not known yet is asked for again each second, since members often start together with the
- * name service that announces them. What is left of the time goes to all names together.
+ * Resolves host names while a member starts without data. As in etcd, a failed lookup is retried
+ * every second, because members often start together with the DNS service that publishes them. All
+ * names share one deadline.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -9,12 +9,12 @@ import type { Logger } from "@kvorum/telemetry";
 import type { ResolveHost } from "../config/initial-cluster.ts";
 
 const RETRY_MS = 1000;
-/** How long a start waits for names in all; the last error then stands. */
+/** Total time for retrying lookups at startup. After it, the last error is thrown. */
 const PATIENCE_MS = 30_000;
 
 export interface ResolverPorts {
   readonly clock: Clock;
-  /** Must keep the process alive: nothing else does so early. */
+  /** Must keep the process alive, because nothing else does this early in startup. */
   readonly pause: (durationMs: number) => Promise<void>;
   readonly log: Logger;
 }

@@ -1,4 +1,4 @@
-/** The texts of --help: a short usage for stderr, the list of all flags for stdout. */
+/** The --help output: a short usage message for stderr and the list of all flags for stdout. */
 
 import type { FlagKind } from "../config/flag-kinds.ts";
 import { environmentName, type FlagTable, serverFlags } from "../config/flags.ts";

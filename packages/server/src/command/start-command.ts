@@ -1,10 +1,9 @@
 /**
- * From argv and the environment to a decision: start a member with these settings, or end with an
- * exit code, everything that etcd prints on the way printed. docs/spec/etcd-command.md 1, 4, 6,
- * 8.2.
+ * Decides from argv and the environment whether to start a member or exit with a code, and prints
+ * what etcd prints along the way. docs/spec/etcd-command.md 1, 4, 6, 8.2.
  *
- * Lines that come up before the log is configured go to stderr as JSON. Nothing is opened here
- * but the configuration file and the log outputs.
+ * Messages logged before logging is configured go to stderr as JSON. This module opens only the
+ * configuration file and the log outputs.
  */
 
 import type { Clock, Timers } from "@kvorum/base";
@@ -38,9 +37,9 @@ import { flagsOf, validateExtensions } from "../extensions/settings.ts";
 import { type Platform, supportedArchitectures, versionText } from "../process/version.ts";
 import { flagsText, usageText } from "./help.ts";
 
-/** The program's surroundings; main.ts gives the real ones. */
+/** The process environment. main.ts supplies the real one. */
 export interface CommandContext {
-  /** All of argv that etcd would see: the program's name first. */
+  /** The full argv as etcd would see it, starting with the executable name. */
   readonly argv: readonly string[];
   readonly environment: Environment;
   readonly platform: Platform;
@@ -49,13 +48,13 @@ export interface CommandContext {
   readonly readFile: ReadFile;
   readonly writeStdout: (text: string) => void;
   readonly writeStderr: (text: string) => void;
-  /** Of log files that are made; as the process's mask has it unless given. */
+  /** The mode of newly created log files. By default, the umask determines it. */
   readonly logFileMode?: number;
-  /** The address of the default route, or null; called at most once. */
+  /** Returns the address of the default route, or null. Called at most once. */
   readonly defaultHost: () => string | null;
   /** Their flags are accepted and validated in addition to the server's. */
   readonly extensions?: readonly Extension[];
-  /** Stands in for stderr and for all outputs; for tests. */
+  /** Replaces stderr and all log outputs in tests. */
   readonly sink?: LogSink;
 }
 
@@ -110,15 +109,15 @@ function isArchitectureAllowed(context: CommandContext, early: Logger): boolean 
 
 interface Collected {
   readonly draft: SettingsDraft;
-  /** Only the file counts. */
+  /** Whether the settings come solely from the configuration file. */
   readonly fromFile: boolean;
-  /** The start fails with this text. */
+  /** If set, startup fails with this message. */
   readonly refusal: string | null;
-  /** The key of the file whose value is refused, where the text does not tell it. */
+  /** The configuration file key whose value was rejected, if the message does not name it. */
   readonly refusedKey?: string | undefined;
 }
 
-/** Reads arguments, and then either the file or the variables. */
+/** Parses the arguments, then either the configuration file or the environment variables. */
 function collect(context: CommandContext, early: Logger): Collected | StartDecision {
   const words = context.argv.slice(1);
   if (words[0] === "gateway" || words[0] === "grpc-proxy") {
@@ -219,7 +218,7 @@ function collectVariables(
   return { draft, fromFile: false, refusal };
 }
 
-/** As in the releases that had --discovery. */
+/** Defaults --discovery-fallback to "proxy", as in the releases that had --discovery. */
 function letSurplusBeProxy(draft: SettingsDraft): void {
   const { discovery } = draft.settings;
   if (discovery !== "" && !draft.isSet("discovery-fallback")) {
@@ -227,10 +226,10 @@ function letSurplusBeProxy(draft: SettingsDraft): void {
   }
 }
 
-/** Windows cannot sync directories, on which the promise rests that nothing acknowledged is lost. */
+/** Windows cannot fsync directories, which the durability of acknowledged writes depends on. */
 const NO_WINDOWS = "members run on Linux and macOS; on Windows run them in WSL";
 
-/** Checks the settings as etcd does, and logs what etcd logs on the way to the listeners. */
+/** Validates the settings as etcd does, and logs what etcd logs before it opens the listeners. */
 function judge(
   context: CommandContext,
   early: Logger,
@@ -260,7 +259,7 @@ function judge(
   const warn: WarningSink = (message, fields) => log.warn(message, fields);
   const checked: Checked = {
     settings: draft.settings,
-    // A file keeps the default.
+    // With a configuration file, the default is kept.
     advertiseDropped:
       !fromFile && draft.isSet("listen-client-urls") && !draft.isSet("advertise-client-urls"),
   };
@@ -321,7 +320,10 @@ function emit(log: Logger, notices: readonly Notice[]): void {
   for (const { level, message, fields } of notices) log[level](message, fields);
 }
 
-/** An argument as it may be logged. A secret given as a word of its own is caught by its flag. */
+/**
+ * Redacts secrets from an argument for logging. A secret passed as a separate argument is
+ * recognized by the preceding flag.
+ */
 function withoutSecret(argument: string, index: number, argv: readonly string[]): string {
   const before = /^--?([^=]+)$/.exec(argv[index - 1] ?? "");
   if (before !== null && secretFlags.has(before[1]!)) return "***";

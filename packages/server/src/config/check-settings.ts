@@ -1,9 +1,9 @@
 /**
- * The checks that etcd makes on its settings before it starts anything, in its order and with its
- * texts. docs/spec/etcd-command.md 6.3.
+ * etcd's validation of the settings before startup, in the same order and with the same messages.
+ * docs/spec/etcd-command.md 6.3.
  *
- * The first failing check wins. Warnings come up between the checks, so they are given to a sink
- * as they arise; etcd runs the whole twice, and so logs them twice.
+ * The first failing check determines the error. Warnings are interleaved with the checks, so they
+ * are passed to a sink as they arise. etcd runs the validation twice and therefore logs them twice.
  */
 
 import { quoteText } from "@kvorum/base";
@@ -14,7 +14,7 @@ import { bindRefusal, emptyHostRefusal, joinUrls, splitHostPort } from "./server
 
 export type WarningSink = (message: string, fields: { readonly [name: string]: string }) => void;
 
-/** The refusal that is announced by a line of its own as well. */
+/** An error that is also logged on a separate line. */
 export const ADVERTISE_REQUIRED =
   "--advertise-client-urls is required when --listen-client-urls is set explicitly";
 
@@ -27,10 +27,10 @@ export interface Checked {
   readonly advertiseDropped: boolean;
 }
 
-/** Why the settings are refused, or null. */
+/** Returns the reason for rejecting the settings, or null if they are valid. */
 export function checkSettings(checked: Checked, warn: WarningSink): string | null {
   const { settings } = checked;
-  // A proxy announces itself to nobody.
+  // A proxy does not advertise itself.
   const isAdvertiseMissing = checked.advertiseDropped && settings.proxy === "off";
   return (
     checkListeners(settings, warn) ??

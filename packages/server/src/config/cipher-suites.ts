@@ -1,10 +1,9 @@
 /**
- * TLS cipher suites by the names that Go gives them, as OpenSSL knows them.
- * docs/spec/etcd-command.md 2 (--cipher-suites).
+ * Maps Go's TLS cipher suite names to OpenSSL's. docs/spec/etcd-command.md 2 (--cipher-suites).
  *
- * As in Go, the list is about TLS 1.2 only: the suites of TLS 1.3 are always offered, and the
- * order is the program's, not the user's. Suites that this build's OpenSSL has no more (RC4,
- * 3DES) are known names all the same.
+ * As in Go, the list affects only TLS 1.2. The TLS 1.3 suites are always offered, and the user
+ * cannot change the preference order. Suites that this build's OpenSSL has dropped (RC4, 3DES) are
+ * still valid names.
  */
 
 import { getCiphers } from "node:tls";
@@ -15,7 +14,7 @@ const TLS13_SUITES = [
   "TLS_CHACHA20_POLY1305_SHA256",
 ] as const;
 
-/** Go's name to OpenSSL's, the preferred first. */
+/** Go names mapped to OpenSSL names, in order of preference. */
 const tls12Suites: ReadonlyMap<string, string> = new Map([
   ["TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256", "ECDHE-ECDSA-AES128-GCM-SHA256"],
   ["TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "ECDHE-RSA-AES128-GCM-SHA256"],
@@ -43,26 +42,29 @@ const tls12Suites: ReadonlyMap<string, string> = new Map([
   ["TLS_RSA_WITH_RC4_128_SHA", "RC4-SHA"],
 ]);
 
-/** What Go offers when nothing is asked for: forward secrecy, and AES or ChaCha20. */
+/**
+ * The number of leading entries that Go offers by default: forward secrecy with AES or ChaCha20.
+ */
 const DEFAULT_TLS12_COUNT = 12;
 
-/** True for a name that --cipher-suites takes. */
+/** Whether --cipher-suites accepts `name`. */
 export function isCipherSuite(name: string): boolean {
   return tls12Suites.has(name) || (TLS13_SUITES as readonly string[]).includes(name);
 }
 
 export interface SuiteChoice {
-  /** For the `ciphers` option of Node. */
+  /** The value for Node's `ciphers` option. */
   readonly ciphers: string;
-  /** Asked for, by Go's names, but not in this build. */
+  /** Go names of the requested suites that this build lacks. */
   readonly missing: readonly string[];
-  /** No suite for TLS 1.2 is left. */
+  /** Whether no usable TLS 1.2 suite remains. */
   readonly isTls13Only: boolean;
 }
 
 /**
- * @param names - names that isCipherSuite knows; none: Go's defaults.
- * @param available - suites of this build; null: as good as all, which is true of Go's defaults.
+ * @param names - names accepted by isCipherSuite. An empty list selects Go's defaults.
+ * @param available - the suites in this build. Null assumes that all are available, which holds for
+ *   Go's defaults.
  */
 export function chooseCipherSuites(
   names: readonly string[],

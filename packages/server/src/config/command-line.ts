@@ -1,6 +1,7 @@
 /**
- * The command line in Go's flag syntax: one or two dashes, `=value` or the next word, booleans
- * bare or with `=`, the first error ends it. docs/spec/etcd-command.md 1.
+ * Parses the command line in Go's flag syntax. Flags take one or two dashes, and a value follows
+ * `=` or is the next argument. Booleans are bare or use `=`. Parsing stops at the first error.
+ * docs/spec/etcd-command.md 1.
  */
 
 import { quoteText, ValueError } from "@kvorum/base";
@@ -8,12 +9,12 @@ import { SettingsDraft } from "./draft.ts";
 import type { FlagTable } from "./flags.ts";
 
 export type ParsedArguments =
-  /** All flags were good; `words` is what followed them. */
+  /** All flags were valid. `words` holds the remaining arguments. */
   | { readonly outcome: "parsed"; readonly draft: SettingsDraft; readonly words: readonly string[] }
   | { readonly outcome: "help" }
   | { readonly outcome: "error"; readonly message: string };
 
-/** Parses the arguments behind the program's name. */
+/** Parses the arguments after the executable name. */
 export function parseArguments(
   argv: readonly string[],
   extensionFlags: FlagTable = {},

@@ -1,6 +1,6 @@
 /**
- * What a data directory holds at its top, looked at before anything is opened or bound.
- * docs/spec/etcd-command.md 8.4. The member's own part, `member/`, is the storage's matter.
+ * Checks the top level of the data directory before anything is opened or bound.
+ * docs/spec/etcd-command.md 8.4. The storage layer checks the contents of `member/`.
  */
 
 import { readdirSync } from "node:fs";
@@ -13,13 +13,14 @@ const PROXY = "proxy";
 
 export interface DirectoryRefusal {
   readonly text: string;
-  /** etcd panics where only a proxy lived. */
+  /** 2 if the directory holds only proxy data, on which etcd panics. */
   readonly exitCode: 1 | 2;
 }
 
 /**
- * Why no member can start here, or null. Files that do not belong here are warned of.
- * @throws Error when the directory cannot be read; it need not exist.
+ * Returns the reason why a member cannot start in `directory`, or null. Logs a warning for each
+ * unexpected file.
+ * @throws Error if the directory cannot be read. A missing directory is not an error.
  */
 export function dataDirectoryRefusal(directory: string, logger: Logger): DirectoryRefusal | null {
   let names: readonly string[];
@@ -33,7 +34,7 @@ export function dataDirectoryRefusal(directory: string, logger: Logger): Directo
     if (filename === MEMBER || filename === PROXY) continue;
     logger.warn("found invalid file under data directory", { filename, "data-dir": directory });
   }
-  // Whoever started here anew would serve an empty cluster in the place of the one restored.
+  // Starting from scratch here would serve an empty cluster instead of the restored one.
   if (names.includes(RESTORED_PART) && !names.includes(MEMBER)) {
     return { text: "invalid datadir; a restore has not been completed in it", exitCode: 1 };
   }

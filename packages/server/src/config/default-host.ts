@@ -1,7 +1,7 @@
 /**
- * What etcd does to the settings once they are valid: a member that listens on every address and
- * announces the default URL announces the address of the default route instead, and a name of
- * its own goes into the default initial cluster. docs/spec/etcd-command.md 2.
+ * etcd's adjustments to validated settings. A member that listens on all addresses and advertises
+ * the default URL advertises the address of the default route instead. A custom member name is
+ * substituted into the default initial cluster. docs/spec/etcd-command.md 2.
  */
 
 import type { SettingsDraft } from "./draft.ts";
@@ -13,9 +13,9 @@ const DEFAULT_PEER_URL = "http://localhost:2380";
 const DEFAULT_CLIENT_URL = "http://localhost:2379";
 
 /**
- * Adjusts announced URLs and the initial cluster.
- * @param defaultHost - the address of the default route, or null when there is none
- * @returns the host that was put in, or null
+ * Adjusts the advertised URLs and the initial cluster.
+ * @param defaultHost - the address of the default route, or null if there is none
+ * @returns the substituted host, or null
  */
 export function adjustAdvertised(draft: SettingsDraft, defaultHost: string | null): string | null {
   let used: string | null = null;
@@ -47,7 +47,7 @@ export function adjustAdvertised(draft: SettingsDraft, defaultHost: string | nul
   return used;
 }
 
-/** The first URL when it stands for every IPv4 address. */
+/** Returns the first URL if its host is the IPv4 wildcard address, or else null. */
 function anyAddress(urls: readonly ServerUrl[]): ServerUrl | null {
   const first = urls[0];
   return first !== undefined && first.hostname === "0.0.0.0" ? first : null;
@@ -57,7 +57,7 @@ function bracketed(host: string): string {
   return host.includes(":") ? `[${host}]` : host;
 }
 
-/** One interface of os.networkInterfaces(), as far as it is read here. */
+/** The fields of an os.networkInterfaces() entry that this module reads. */
 export interface InterfaceAddress {
   readonly address: string;
   readonly family: string;
@@ -65,8 +65,8 @@ export interface InterfaceAddress {
 }
 
 /**
- * The IPv4 address of the interface that the default route leaves by, or null.
- * @param routes - the content of /proc/net/route
+ * Returns the IPv4 address of the default route's interface, or null.
+ * @param routes - the contents of /proc/net/route
  */
 export function defaultRouteHost(
   routes: string,

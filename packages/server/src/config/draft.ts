@@ -1,9 +1,9 @@
 /**
- * Settings while they are being collected from the command line, the variables or a file: the
- * value of each flag so far, who set it, and what older flags asked for.
+ * Settings being collected from the command line, environment variables or a file. Tracks each
+ * flag's current value, whether the user set it, and the values of legacy flags.
  *
- * Values are checked when they are set. Older flags take effect at the end, in `settle`, because
- * today's name wins over the old one whatever their order.
+ * Values are validated when set. Legacy flags are applied last, in `settle`, because the current
+ * name takes precedence over the legacy one regardless of order.
  */
 
 import { ValueError } from "@kvorum/base";
@@ -20,7 +20,7 @@ import {
 } from "./flags.ts";
 import { olderFlagKind, olderFlags } from "./older-flags.ts";
 
-/** A line for the log that came up before there was one. */
+/** A log message produced before the logger exists. */
 export interface Notice {
   readonly level: "info" | "warn" | "error" | "fatal";
   readonly message: string;
@@ -30,9 +30,9 @@ export interface Notice {
 export class SettingsDraft {
   readonly #values: { [name: string]: unknown } = { ...initialSettings() };
   readonly #set = new Set<string>();
-  /** Text of each older flag that was set. */
+  /** The raw value of each legacy flag that was set. */
   readonly #older = new Map<string, string>();
-  /** What is to be said of how the settings were written. */
+  /** Messages to log about how the settings were specified. */
   readonly notices: Notice[] = [];
 
   /** The flags that extensions add. */
@@ -48,17 +48,17 @@ export class SettingsDraft {
     return this.#values as unknown as Settings;
   }
 
-  /** What the kept older flags asked for: their text by name. */
+  /** The raw values of the legacy flags that were set, by name. */
   get older(): ReadonlyMap<string, string> {
     return this.#older;
   }
 
-  /** True when the user gave the flag, today's or an older one, by any way. */
+  /** Whether the user set the flag, current or legacy, from any source. */
   isSet(name: string): boolean {
     return this.#set.has(name);
   }
 
-  /** The kind of a flag of any generation, or null for an unknown name. */
+  /** Returns the kind of a current or legacy flag, or null for an unknown name. */
   static kindOf(name: string): FlagKind | null {
     if (isFlagName(name)) return serverFlags[name].kind;
     const older = olderFlags.get(name);
@@ -76,7 +76,10 @@ export class SettingsDraft {
     return Object.hasOwn(this.extensionFlags, name);
   }
 
-  /** Sets a flag of any generation from text. @throws ValueError */
+  /**
+   * Sets a current or legacy flag from a string.
+   * @throws ValueError
+   */
   setText(name: string, text: string): void {
     const kind = this.kindOf(name);
     if (kind === null) throw new ValueError("no such flag");
@@ -92,18 +95,21 @@ export class SettingsDraft {
     this.#set.add(name);
   }
 
-  /** Sets a flag to a value that is already of its type. */
+  /** Sets a flag to an already parsed value. */
   setValue<N extends SettingName>(name: N, value: Settings[N]): void {
     (this.#isExtensionFlag(name) ? this.extensionValues : this.#values)[name] = value;
     this.#set.add(name);
   }
 
-  /** Gives a flag a value without counting it as set by the user. */
+  /** Changes a flag's value without marking it as set by the user. */
   adjust<N extends FlagName>(name: N, value: Settings[N]): void {
     this.#values[name] = value;
   }
 
-  /** Lets older flags take effect where today's were not given. @throws ValueError */
+  /**
+   * Applies each legacy flag whose current equivalent was not set.
+   * @throws ValueError
+   */
   settle(): readonly Notice[] {
     const notices = [...this.notices];
     for (const [name, text] of this.#older) {

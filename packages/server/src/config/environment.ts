@@ -1,6 +1,7 @@
 /**
- * ETCD_* variables: one for every flag, of any generation. A flag on the command line wins over its
- * variable, with a warning; so does an unknown variable get one. docs/spec/etcd-command.md 4.2.
+ * ETCD_* environment variables, one for each current or legacy flag. A command-line flag takes
+ * precedence over its variable. Shadowed and unknown variables produce a warning.
+ * docs/spec/etcd-command.md 4.2.
  */
 
 import { quoteText, ValueError, withoutUrlPasswords } from "@kvorum/base";
@@ -13,22 +14,24 @@ export interface Environment {
 }
 
 export interface EnvironmentResult {
-  /** In the order to be logged. */
+  /** Messages in the order in which to log them. */
   readonly notices: readonly Notice[];
-  /** A value that does not parse: the start fails with this text. */
+  /** Set if a value fails to parse. Startup then fails with this message. */
   readonly error: string | null;
 }
 
-/** Variables of others that share the prefix and are not for the log, such as a root password. */
+/**
+ * Matches other tools' ETCD_* variables whose values must not be logged, such as a root password.
+ */
 const secretName = /PASSWORD|SECRET|TOKEN|CREDENTIAL/;
 
-/** Applies the variables to a draft that holds the command line already. */
+/** Applies the environment variables to a draft that already holds the command-line flags. */
 export function applyEnvironment(
   draft: SettingsDraft,
   environment: Environment,
 ): EnvironmentResult {
   const notices: Notice[] = [];
-  // Most starts have none of them, and a look at each possible one takes milliseconds.
+  // Usually none are set, and looking up every possible name takes milliseconds.
   const given = Object.keys(environment).filter((name) => name.startsWith("ETCD_"));
   if (given.length === 0) return { notices, error: null };
   const flagOf = new Map<string, string>();

@@ -1,6 +1,6 @@
 /**
- * The feature gates of --feature-gates: names, stages, defaults, and how the switches for a whole
- * stage combine with those for one gate. docs/spec/etcd-command.md 5.
+ * The gates of --feature-gates: their names, stages and defaults, and how per-stage switches
+ * combine with per-gate ones. docs/spec/etcd-command.md 5.
  */
 
 import { parseBool, ValueError } from "@kvorum/base";
@@ -24,17 +24,22 @@ export const featureGates = {
 
 export type FeatureGate = keyof typeof featureGates;
 
-/** Gates of parts that are not built this way here: switching them changes nothing, and is said. */
+/**
+ * Gates that do not apply to this implementation, with the reason. Setting one only logs a warning.
+ */
 export const gatesWithoutEffect: { readonly [Name in FeatureGate]?: string } = {
   TxnModeWriteWithSharedBuffer: "transactions are not buffered this way",
 };
 
 export type FeatureGates = { readonly [Name in FeatureGate]: boolean };
 
-/** What the user set, by gate or stage name (`AllAlpha`, `AllBeta`). */
+/** The user's settings, by gate name or stage name (`AllAlpha`, `AllBeta`). */
 export type GateSwitches = { readonly [name: string]: boolean };
 
-/** Reads `A=true,B=false`. @throws ValueError */
+/**
+ * Parses `A=true,B=false`.
+ * @throws ValueError
+ */
 export function parseGateSwitches(text: string): GateSwitches {
   const switches: { [name: string]: boolean } = {};
   for (const part of text.split(",")) {
@@ -61,19 +66,19 @@ function switchValue(name: string, word: string): boolean {
   }
 }
 
-/** The state of each gate: its own switch, else its stage's, else its default. */
+/** Resolves each gate from its own switch, then its stage's switch, then its default. */
 export function resolveGates(switches: GateSwitches): FeatureGates {
   const resolved: { [name: string]: boolean } = {};
   for (const [name, gate] of Object.entries(featureGates)) {
     const stageSwitch = switches[gate.stage === "ALPHA" ? "AllAlpha" : "AllBeta"];
-    // A stage that is switched off turns nothing on; one that is switched on turns all on.
+    // A stage switch overrides the default of every gate in that stage.
     const byStage = stageSwitch === undefined ? gate.enabled : stageSwitch;
     resolved[name] = switches[name] ?? byStage;
   }
   return resolved as FeatureGates;
 }
 
-/** Why the combination is impossible, or null. */
+/** Returns the reason why the combination of gates is invalid, or null. */
 export function gateRefusal(gates: FeatureGates): string | null {
   return gates.LeaseCheckpointPersist && !gates.LeaseCheckpoint
     ? "enabling feature gate LeaseCheckpointPersist requires enabling feature gate LeaseCheckpoint"

@@ -19,20 +19,20 @@ export interface KindValues {
   /** Milliseconds. */
   readonly duration: number;
   readonly urls: readonly ServerUrl[];
-  /** URLs, or nothing at all. */
+  /** A list of URLs that may be empty. */
   readonly optionalUrls: readonly ServerUrl[];
   /** `*`, or origins as a browser sends them. */
   readonly origins: readonly string[];
   /** In the order given. */
   readonly list: readonly string[];
-  /** Sorted, each once. */
+  /** Sorted and deduplicated. */
   readonly set: readonly string[];
   readonly clusterState: "new" | "existing";
   readonly fallback: "exit" | "proxy";
   readonly proxyMode: "off" | "readonly" | "on";
-  /** Repeats add up. */
+  /** Accumulates when the flag is repeated. */
   readonly gates: GateSwitches;
-  /** Repeats add up. */
+  /** Accumulates when the flag is repeated. */
   readonly deprecation: readonly string[];
 }
 
@@ -52,7 +52,7 @@ function choice<T extends string>(text: string, choices: readonly T[]): T {
   return found;
 }
 
-/** As Go's flag library, which has the same few words for whatever is wrong with a value. */
+/** Wraps a parser to report the generic error messages of Go's flag package. */
 function plainly<T>(parse: (text: string) => T): (text: string) => T {
   return (text) => {
     try {
@@ -81,7 +81,7 @@ function deprecationPhase(text: string): string {
 
 type Parser<K extends FlagKind> = (text: string, before: KindValues[K]) => KindValues[K];
 
-/** `before` is the value so far, for the kinds whose repeats add up. */
+/** The parser for each kind. `before` is the current value, used by kinds that accumulate. */
 export const kindParsers: { readonly [K in FlagKind]: Parser<K> } = {
   text: (text) => text,
   boolean: plainly(parseBool),
@@ -91,7 +91,7 @@ export const kindParsers: { readonly [K in FlagKind]: Parser<K> } = {
   int: plainly(parseInteger),
   int64: plainly(parseInteger),
   duration: plainly(parseDurationMs),
-  // Nothing, as from a script whose variable is not set, leaves the default in force.
+  // An empty value, such as an unset shell variable, keeps the default.
   urls: (text, before) => (text === "" ? before : parseServerUrls(text)),
   optionalUrls: (text) => (text === "" ? [] : parseServerUrls(text)),
   origins: parseOrigins,
@@ -105,8 +105,8 @@ export const kindParsers: { readonly [K in FlagKind]: Parser<K> } = {
 };
 
 /**
- * The origins of --cors. Unlike etcd, which demands a port, entries without one are taken too:
- * browsers leave the default port out of the Origin header, so only those can match it.
+ * Parses the origins of --cors. Unlike etcd, this accepts entries without a port. Browsers omit the
+ * default port from the Origin header, so only such entries can match it.
  */
 export function parseOrigins(text: string): readonly string[] {
   if (text === "*" || text === "") return ["*"];

@@ -1,10 +1,10 @@
 /**
- * All flags of the server: name, kind, default, group and meaning, one line each. The command
- * line, the variables, the configuration file, the help text and the typed settings come from
- * this table. Flags of releases before 3.7 are in older-flags.ts; what may not be used yet, and
- * why, is in unsupported.ts. docs/spec/etcd-command.md 2.
+ * The table of server flags: name, kind, default, group and description, one per line. Command-line
+ * parsing, environment variables, the configuration file, the help text and the typed settings all
+ * derive from it. Flags from releases before 3.7 are in older-flags.ts. Settings that are not
+ * supported yet are in unsupported.ts, with the reasons. docs/spec/etcd-command.md 2.
  *
- * A variable's name is `ETCD_` and the flag's, upper case, `_` for `-`.
+ * A flag's environment variable is `ETCD_` plus its name in upper case, with `_` for `-`.
  */
 
 import type { FlagKind, KindValues } from "./flag-kinds.ts";
@@ -27,7 +27,7 @@ export interface FlagSpec<K extends FlagKind = FlagKind> {
   /** The heading in --help. */
   readonly group: string;
   readonly help: string;
-  /** Logged as a warning when the flag is set; null for flags in good standing. */
+  /** The warning logged when the flag is set, or null if it is not deprecated. */
   readonly deprecated: string | null;
 }
 
@@ -58,12 +58,12 @@ const of: <K extends FlagKind>(
 ) => FlagSpec<K> = flag;
 
 const DEFAULT_PEER_URLS = parseServerUrls("http://localhost:2380");
-/** What a member asks for when nobody says anything: a wish, not an order. */
+/** The niceness that a member requests by default, on a best-effort basis. */
 export const DEFAULT_NICENESS = -10;
 const DEFAULT_CLIENT_URLS = parseServerUrls("http://localhost:2379");
 
 export const DEFAULT_NAME = "default";
-/** What --initial-cluster is unless set; a name of its own rewrites it. */
+/** The default of --initial-cluster. It is rewritten if the member has a custom name. */
 export const DEFAULT_INITIAL_CLUSTER = "default=http://localhost:2380";
 
 const SECOND_MS = 1000;
@@ -208,7 +208,7 @@ const table = {
 
 export type FlagName = keyof typeof table;
 
-/** What only a configuration file can ask for: there is no flag, and no variable. */
+/** Settings available only in the configuration file, with no flag or environment variable. */
 export interface FileOnlySettings {
   /** client-transport-security, allowed-cn. */
   readonly "client-cert-allowed-cn": readonly string[];
@@ -221,10 +221,10 @@ const initialFileOnly: FileOnlySettings = {
   "client-skip-client-san-verification": false,
 };
 
-/** A flag, or what takes the place of one in a file. */
+/** The name of a flag or of a file-only setting. */
 export type SettingName = FlagName | keyof FileOnlySettings;
 
-/** The value of each flag, by the flag's own name, and of what only a file can set. */
+/** The values of all flags, keyed by flag name, and of the file-only settings. */
 export type Settings = FileOnlySettings & {
   readonly [N in FlagName]: (typeof table)[N] extends FlagSpec<infer K> ? KindValues[K] : never;
 };
@@ -242,7 +242,7 @@ export function isFlagName(name: string): name is FlagName {
   return Object.hasOwn(table, name);
 }
 
-/** `ETCD_DATA_DIR` for `data-dir`. */
+/** Returns a flag's environment variable, such as `ETCD_DATA_DIR` for `data-dir`. */
 export function environmentName(flag: string): string {
   return `ETCD_${flag.toUpperCase().replaceAll("-", "_")}`;
 }
@@ -253,7 +253,7 @@ export function initialSettings(): Settings {
   return settings as unknown as Settings;
 }
 
-/** Flags whose value is a secret: never shown in logs. */
+/** Flags whose values are secret and are never logged. */
 export const secretFlags: ReadonlySet<string> = new Set<FlagName>([
   "discovery-password",
   "discovery-user",

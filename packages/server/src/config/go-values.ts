@@ -1,28 +1,34 @@
 /**
- * Values of flags as the server keeps them: durations are milliseconds, with fractions down to the
- * nanosecond, and integers are numbers; beyond 2^53 they are rounded, which no setting can tell.
+ * The server's representation of flag values. Durations are fractional milliseconds with nanosecond
+ * precision. Integers are numbers and are rounded above 2^53, which affects no setting.
  */
 
 import { formatDuration, parseDuration, parseInt64, parseUint64 } from "@kvorum/base";
 
 const NS_PER_MS = 1e6;
 
-/** Go's duration syntax, such as `1h30m` or `1.5s`. @throws ValueError with Go's `time: ...` text */
+/**
+ * Parses Go's duration syntax, such as `1h30m` or `1.5s`.
+ * @throws ValueError with Go's `time: ...` message
+ */
 export function parseDurationMs(text: string): number {
   return Number(parseDuration(text)) / NS_PER_MS;
 }
 
-/** As Go prints a duration: `2h0m0s`, `1.5s`, `900ms`. */
+/** Formats a duration as Go does: `2h0m0s`, `1.5s`, `900ms`. */
 export function formatDurationMs(durationMs: number): string {
   return formatDuration(BigInt(Math.round(durationMs * NS_PER_MS)));
 }
 
-/** In any base that Go's prefixes name. @throws ValueError, RangeValueError */
+/**
+ * Parses a signed integer, accepting Go's base prefixes.
+ * @throws ValueError, RangeValueError
+ */
 export function parseInteger(text: string): number {
   return Number(parseInt64(text, 0));
 }
 
-/** The same without a sign. */
+/** Parses an unsigned integer, accepting Go's base prefixes. */
 export function parseUnsigned(text: string): number {
   return Number(parseUint64(text, 0));
 }

@@ -1,6 +1,6 @@
 /**
- * The list of --initial-cluster, `name=url,name=url`: what it says, and whether it agrees with
- * the member that it is to start. docs/spec/etcd-command.md 2.2 and 6.4.
+ * Parses --initial-cluster (`name=url,name=url`) and checks that it is consistent with the member
+ * being started. docs/spec/etcd-command.md 2.2 and 6.4.
  */
 
 import { compareText } from "@kvorum/store";
@@ -14,10 +14,10 @@ export {
   urlsDifference,
 } from "@kvorum/store";
 
-/** Peer URLs by member name, sorted by text. */
+/** Peer URLs by member name, sorted as strings. */
 export type InitialCluster = ReadonlyMap<string, readonly ServerUrl[]>;
 
-/** @throws ValueError for the first URL that is none. */
+/** @throws ValueError for the first invalid URL. */
 export function parseInitialCluster(text: string): InitialCluster {
   const members = new Map<string, ServerUrl[]>();
   for (const untrimmed of text.split(",")) {

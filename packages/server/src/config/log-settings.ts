@@ -1,6 +1,6 @@
 /**
- * The logging flags together: which combination is refused, in etcd's words, and what the rest
- * means. docs/spec/etcd-command.md 2.4 and 6.3.
+ * Interprets the logging flags and rejects invalid combinations with etcd's error messages.
+ * docs/spec/etcd-command.md 2.4 and 6.3.
  */
 
 import { quoteText } from "@kvorum/base";
@@ -17,9 +17,9 @@ export interface LogSettings {
 
 export type LogSettingsResult =
   | { readonly settings: LogSettings; readonly refusal: null; readonly badLevel: null }
-  /** Inside the `failed to verify flags` line, exit code 1. */
+  /** Logged in the `failed to verify flags` line. The exit code is 1. */
   | { readonly settings: null; readonly refusal: string; readonly badLevel: null }
-  /** etcd panics here: the text goes to stderr, exit code 2. */
+  /** etcd panics in this case. The message goes to stderr and the exit code is 2. */
   | { readonly settings: null; readonly refusal: null; readonly badLevel: string };
 
 export function readLogSettings(settings: Settings): LogSettingsResult {
@@ -61,7 +61,7 @@ function refused(refusal: string): LogSettingsResult {
   return { settings: null, refusal, badLevel: null };
 }
 
-/** The settings, or the text of the refusal. */
+/** Returns the rotation settings, or an error message. */
 function parseRotation(text: string): RotationSettings | string {
   let parsed: unknown;
   try {

@@ -1,8 +1,8 @@
 /**
- * Flags of etcd before 3.7, which 3.7 itself no longer knows. They are accepted, so that start
- * scripts of every generation work: most map to today's name with one warning; those whose function
- * cannot be given are refused in unsupported.ts when they ask for it. docs/spec/etcd-command.md 2.5
- * (ignored for ever) and 3.
+ * Legacy etcd flags that 3.7 has removed. They are accepted so that startup scripts written for any
+ * release work. Most map to the current name with one warning. Flags whose feature is unavailable
+ * are rejected in unsupported.ts if their value enables it. docs/spec/etcd-command.md 2.5
+ * (permanently ignored) and 3.
  */
 
 import type { FeatureGate } from "./feature-gates.ts";
@@ -10,18 +10,19 @@ import type { FlagKind } from "./flag-kinds.ts";
 import type { FlagName } from "./flags.ts";
 
 export type OlderFlag =
-  /** Another spelling of `flag`; `convert` turns the old value's text into the new one's. */
+  /** An alias of `flag`. `convert` translates the legacy value to the current syntax. */
   | { readonly means: "flag"; readonly flag: FlagName; readonly convert?: (text: string) => string }
-  /** Switches a feature gate. */
+  /** Sets a feature gate. */
   | { readonly means: "gate"; readonly gate: FeatureGate }
   /** A boolean that sets the log level to debug. */
   | { readonly means: "debug" }
-  /** A boolean without effect, not even a warning. */
+  /** A boolean that is silently ignored. */
   | { readonly means: "nothing" }
-  /** Warned about, then without effect. */
+  /** Ignored with a warning. */
   | { readonly means: "no longer"; readonly kind: FlagKind }
   /**
-   * Kept as text for the check of what is not supported. `off` is the value that asks for nothing.
+   * Kept as a string for the unsupported-settings check. `off` is the value that disables the
+   * feature.
    */
   | { readonly means: "kept"; readonly kind: FlagKind; readonly off: string };
 
@@ -56,7 +57,7 @@ const gates: { readonly [flag: string]: FeatureGate } = {
   "experimental-txn-mode-write-with-shared-buffer": "TxnModeWriteWithSharedBuffer",
 };
 
-/** Accepted as booleans for ever, without effect. */
+/** Permanently accepted as booleans and ignored. */
 const ancient: readonly string[] = [
   "cluster-active-size",
   "cluster-remove-delay",
@@ -107,7 +108,7 @@ export const olderFlags: ReadonlyMap<string, OlderFlag> = new Map<string, OlderF
   ["peers-file", { means: "kept", kind: "text", off: "" }],
 ]);
 
-/** The kind whose syntax an older flag's value must have. */
+/** Returns the kind whose syntax a legacy flag's value must follow. */
 export function olderFlagKind(flag: OlderFlag, kindOf: (name: FlagName) => FlagKind): FlagKind {
   switch (flag.means) {
     case "flag":

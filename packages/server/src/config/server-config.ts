@@ -1,10 +1,10 @@
 /**
- * What a member is started with: the settings by meaning instead of by flag, with units in the
- * names, and with those zeros resolved that stand for another default. docs/spec/etcd-command.md 2.
+ * A member's startup configuration. Settings are organized by meaning rather than by flag, names
+ * carry units, and zeros that mean "use the default" are resolved. docs/spec/etcd-command.md 2.
  *
- * This is the one place where flag names become property names. Strings that need the network or
- * the disk to be judged (initial cluster, token options, retention) stay as they were written;
- * start-checks.ts judges them.
+ * This is the only place that maps flag names to property names. Strings whose validation needs the
+ * network or the disk (initial cluster, token options, retention) are kept verbatim and validated
+ * in start-checks.ts.
  */
 
 import { type FeatureGates, resolveGates } from "./feature-gates.ts";
@@ -42,15 +42,15 @@ export interface DiscoverySettings {
   readonly password: string;
   readonly srvDomain: string;
   readonly srvName: string;
-  /** A token in the v2 API of another cluster; empty: none. */
+  /** The URL of a discovery token in another cluster's v2 API, or empty. */
   readonly url: string;
-  /** Towards that URL; empty: none. */
+  /** The HTTP proxy for reaching `url`, or empty. */
   readonly httpProxy: string;
-  /** What becomes of a member that finds the cluster full. */
+  /** What a member does if the cluster is already full. */
   readonly fallback: "exit" | "proxy";
 }
 
-/** Times in milliseconds; 0 is no limit. */
+/** Settings of proxy mode. Times are in milliseconds, and 0 means no limit. */
 export interface ProxySettings {
   readonly mode: "off" | "readonly" | "on";
   readonly failureWaitMs: number;
@@ -61,40 +61,42 @@ export interface ProxySettings {
 }
 
 export interface TracingSettings {
-  /** Of the collector. */
+  /** The collector's address. */
   readonly address: { readonly hostname: string; readonly port: string };
   readonly serviceName: string;
-  /** Empty: none. */
+  /** Empty if not set. */
   readonly instanceId: string;
-  /** Of the calls whose callers trace nothing. */
+  /** The sampling rate for calls that the caller does not trace. */
   readonly samplesPerMillion: number;
 }
 
 export interface ServerConfig {
   readonly name: string;
-  /** Never empty: `<name>.etcd` unless given. */
+  /** Never empty. Defaults to `<name>.etcd`. */
   readonly dataDir: string;
-  /** Empty: inside the data directory. */
+  /** If empty, the WAL is inside the data directory. */
   readonly walDir: string;
   readonly snapshotCount: number;
   readonly snapshotCatchupEntries: number;
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
-  /** Heartbeats in an election timeout. */
+  /** The number of heartbeat intervals per election timeout. */
   readonly electionTicks: number;
   readonly initialElectionTickAdvance: boolean;
   readonly listenPeerUrls: readonly ServerUrl[];
   readonly listenClientUrls: readonly ServerUrl[];
-  /** Not empty: the client URLs speak only gRPC. */
+  /** If not empty, `listenClientUrls` serve only gRPC. */
   readonly listenClientHttpUrls: readonly ServerUrl[];
   readonly listenMetricsUrls: readonly ServerUrl[];
-  /** 0: all. */
+  /** 0 keeps all snapshot files. */
   readonly maxSnapshots: number;
-  /** 0: all. */
+  /** 0 keeps all WAL files. */
   readonly maxWals: number;
-  /** As set: 0 and negative keep their meaning; what counts is effectiveQuotaBytes. */
+  /**
+   * The flag's raw value, which may be 0 or negative. The enforced limit is effectiveQuotaBytes.
+   */
   readonly quotaBackendBytes: number;
-  /** 0: no quota. */
+  /** 0 means no quota. */
   readonly effectiveQuotaBytes: number;
   readonly backendBatchIntervalMs: number;
   readonly backendBatchLimit: number;
@@ -125,7 +127,7 @@ export interface ServerConfig {
   readonly strictReconfigCheck: boolean;
   readonly preVote: boolean;
   readonly autoCompactionMode: "periodic" | "revision";
-  /** As written; parse with parseCompactionRetention. */
+  /** The flag's raw value. Parse it with parseCompactionRetention. */
   readonly autoCompactionRetention: string;
 
   readonly clientTls: TlsFiles;
@@ -133,7 +135,7 @@ export interface ServerConfig {
   readonly selfSignedCertValidityYears: number;
   readonly cipherSuites: readonly string[];
   readonly tlsMinVersion: "TLS1.2" | "TLS1.3";
-  /** Null: the highest there is. */
+  /** Null selects the highest supported version. */
   readonly tlsMaxVersion: "TLS1.2" | "TLS1.3" | null;
   /** Origins, or `*`. */
   readonly corsOrigins: readonly string[];
@@ -150,11 +152,11 @@ export interface ServerConfig {
   readonly extensiveMetrics: boolean;
   readonly warningUnaryRequestDurationMs: number;
   readonly warningApplyDurationMs: number;
-  /** Null: no traces. */
+  /** Null if tracing is disabled. */
   readonly tracing: TracingSettings | null;
   /** The values of the extension flags that were set, by name. */
   readonly extensionFlags?: { readonly [name: string]: unknown };
-  /** As of nice(1), where the system allows it; 0: unchanged. */
+  /** The nice(1) value, applied if the OS permits. 0 leaves the priority unchanged. */
   readonly niceness: number;
 
   readonly corruptCheckTimeMs: number;
@@ -338,7 +340,7 @@ export function defaultDataDir(name: string): string {
   return `${name}.etcd`;
 }
 
-/** The initial cluster of a member that stands alone: its name with each of its peer URLs. */
+/** Returns the initial cluster of a single member: its name paired with each of its peer URLs. */
 export function initialClusterOf(name: string, peerUrls: readonly ServerUrl[]): string {
   const shown = name === "" ? DEFAULT_NAME : name;
   return peerUrls.map((url) => `${shown}=${url.text}`).join(",");

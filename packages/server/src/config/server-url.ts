@@ -1,6 +1,7 @@
 /**
- * The URLs of listen and advertise flags: a scheme, a host with a port, no path; or a Unix socket.
- * Texts of refusals are those of etcd and of Go's URL parser. docs/spec/etcd-command.md 1 and 6.2.
+ * Parses the URLs of the listen and advertise flags. Each is a scheme, host and port without a
+ * path, or a Unix socket. Error messages match etcd and Go's URL parser. docs/spec/etcd-command.md
+ * 1 and 6.2.
  */
 
 import { isIP } from "node:net";
@@ -8,13 +9,13 @@ import { quoteText, ValueError } from "@kvorum/base";
 
 export interface ServerUrl {
   readonly scheme: "http" | "https" | "unix" | "unixs";
-  /** `host:port` as written; for a Unix socket, what stands between `//` and the path. */
+  /** `host:port` as written. For a Unix socket, the part between `//` and the path. */
   readonly host: string;
-  /** Without port and without the brackets of an IPv6 address. */
+  /** The host without the port or IPv6 brackets. */
   readonly hostname: string;
   /** As written; may be a service name such as `etcd-client`. */
   readonly port: string;
-  /** Empty but for Unix sockets. */
+  /** Empty except for Unix sockets. */
   readonly path: string;
   /** The whole URL, as etcd prints it. */
   readonly text: string;
@@ -38,8 +39,8 @@ export interface GenericUrl {
 }
 
 /**
- * Splits a URL; knows only the errors that a flag value can run into.
- * @throws ValueError with Go's `parse "...": ...` text
+ * Splits a URL as Go does. Detects only the errors that a flag value can cause.
+ * @throws ValueError with Go's `parse "...": ...` message
  */
 export function parseGoUrl(text: string): GenericUrl {
   const fail = (reason: string): ValueError =>
@@ -88,7 +89,7 @@ export function parseGoUrl(text: string): GenericUrl {
   }
 }
 
-/** Host and port of `host:port`, `[v6]:port`; null when there is no port or it is ambiguous. */
+/** Splits `host:port` or `[v6]:port`. Returns null if the port is missing or ambiguous. */
 export function splitHostPort(address: string): { hostname: string; port: string } | null {
   if (address.startsWith("[")) {
     const close = address.indexOf("]");
@@ -101,7 +102,10 @@ export function splitHostPort(address: string): { hostname: string; port: string
   return { hostname: address.slice(0, colon), port: address.slice(colon + 1) };
 }
 
-/** One URL of a listen or advertise flag. @throws ValueError */
+/**
+ * Parses one URL of a listen or advertise flag.
+ * @throws ValueError
+ */
 export function parseServerUrl(
   text: string,
   options?: { readonly portOptional: boolean },
@@ -137,8 +141,9 @@ export function parseServerUrl(
 }
 
 /**
- * A comma-separated list; order is kept, repeats are dropped, and so are blanks beside URLs, as
- * scripts leave them that join names. @throws ValueError
+ * Parses a comma-separated list of URLs, preserving order. Drops duplicates, and also the blank
+ * entries that scripts leave when they join names.
+ * @throws ValueError
  */
 export function parseServerUrls(text: string): readonly ServerUrl[] {
   const urls: ServerUrl[] = [];
@@ -151,7 +156,7 @@ export function parseServerUrls(text: string): readonly ServerUrl[] {
   return urls;
 }
 
-/** Why a listen URL cannot be bound, or null. */
+/** Returns the reason why a listen URL cannot be bound, or null. */
 export function bindRefusal(urls: readonly ServerUrl[]): string | null {
   for (const url of urls) {
     if (unixSocketPath(url) !== null || url.hostname === "localhost") continue;
@@ -160,7 +165,7 @@ export function bindRefusal(urls: readonly ServerUrl[]): string | null {
   return null;
 }
 
-/** Why an advertised URL names nobody, or null. */
+/** Returns an error message if an advertised URL has an empty host, or else null. */
 export function emptyHostRefusal(urls: readonly ServerUrl[]): string | null {
   for (const url of urls) {
     if (unixSocketPath(url) !== null) continue;

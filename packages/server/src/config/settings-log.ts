@@ -1,6 +1,6 @@
 /**
- * The log line in which a member says what it runs with, with the names and forms of etcd's: tools
- * read settings from it.
+ * The log line that reports a member's configuration. Field names and formats match etcd's, because
+ * tools parse it.
  */
 
 import { availableParallelism } from "node:os";
@@ -13,7 +13,7 @@ import type { ServerConfig } from "./server-config.ts";
 import type { ServerUrl } from "./server-url.ts";
 import { parseCompactionRetention } from "./start-checks.ts";
 
-/** @param isInitialized - there is a log already. */
+/** @param isInitialized - whether a WAL already exists. */
 export function logSettings(config: ServerConfig, logger: Logger, isInitialized: boolean): void {
   logger.info("starting an etcd server", {
     ...processFields(),
@@ -72,7 +72,7 @@ function clusterFields(config: ServerConfig): Fields {
     "host-whitelist": [...config.hostWhitelist],
     "initial-cluster": config.initialCluster,
     "initial-cluster-state": config.initialClusterState,
-    // Of a cluster found with --discovery it is that URL.
+    // With --discovery, the token is the discovery URL.
     "initial-cluster-token": withoutUrlPasswords(config.initialClusterToken),
     "quota-backend-bytes": config.effectiveQuotaBytes,
     "max-request-bytes": config.maxRequestBytes,
@@ -84,7 +84,7 @@ function clusterFields(config: ServerConfig): Fields {
 function upkeepFields(config: ServerConfig): Fields {
   const { autoCompactionMode: mode, autoCompactionRetention, featureGates: gates } = config;
   const retention = parseCompactionRetention(mode, autoCompactionRetention);
-  // Revisions stand here as nanoseconds, as in etcd.
+  // As in etcd, a revision count is logged as nanoseconds.
   const kept =
     retention === null
       ? 0n
@@ -118,7 +118,7 @@ function discoveryFields({ discovery }: ServerConfig): Fields {
     "discovery-cert": discovery.certFile,
     "discovery-key": discovery.keyFile,
     "discovery-cacert": discovery.caFile,
-    // The password may stand behind the name.
+    // The name may be followed by a password.
     "discovery-user": discovery.user.replace(/:.*/s, ""),
   };
 }

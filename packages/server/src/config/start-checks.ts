@@ -44,7 +44,7 @@ export function listenersRefusal(config: ServerConfig): string | null {
     : null;
 }
 
-/** Warnings about TLS settings that a plain URL leaves without effect. */
+/** Returns warnings about TLS settings that are ignored for plaintext URLs. */
 export function ignoredTlsWarnings(config: ServerConfig): readonly (readonly [string, string])[] {
   const warnings: (readonly [string, string])[] = [];
   const sides: readonly (readonly [readonly ServerUrl[], ServerConfig["clientTls"], string])[] = [
@@ -71,14 +71,14 @@ export function ignoredTlsWarnings(config: ServerConfig): readonly (readonly [st
   return warnings;
 }
 
-/** What --auto-compaction-retention asks for; null: nothing. */
+/** The parsed value of --auto-compaction-retention. Null stands for no auto-compaction. */
 export type CompactionRetention =
   | { readonly mode: "periodic"; readonly periodMs: number }
   | { readonly mode: "revision"; readonly revisionsCount: number };
 
 const HOUR_MS = 3_600_000;
 
-/** @throws ValueError with the text of the failed start */
+/** @throws ValueError with the startup error message */
 export function parseCompactionRetention(
   mode: "periodic" | "revision",
   text: string,
@@ -96,21 +96,21 @@ export function parseCompactionRetention(
       if (!(error instanceof ValueError)) throw error;
       throw new ValueError(`error parsing CompactionRetention: ${error.message}`);
     }
-    // A duration in revision mode counts its nanoseconds, in etcd as here.
+    // As in etcd, a duration in revision mode is read as its number of nanoseconds.
     revisionsCount = Math.round(periodMs * 1e6);
   }
   if (mode === "periodic") return periodMs > 0 ? { mode, periodMs } : null;
   return revisionsCount > 0 ? { mode, revisionsCount } : null;
 }
 
-/** What ends the start before anything is opened. */
+/** An error that aborts startup before anything is opened. */
 export interface StartRefusal {
   readonly refusal: string;
   /** The lines that etcd logs before the fatal one. */
   readonly before: readonly Notice[];
 }
 
-/** The first reason, in etcd's order, why these settings cannot start; or null. */
+/** Returns the first error, in etcd's order, that prevents startup with these settings, or null. */
 export function startRefusal(config: ServerConfig): StartRefusal | null {
   const refusal = listenersRefusal(config) ?? retentionRefusal(config);
   return refusal === null ? tokenRefusal(config.authToken) : { refusal, before: [] };
@@ -128,7 +128,7 @@ function retentionRefusal(config: ServerConfig): string | null {
 
 const INVALID_OPTIONS = "auth: invalid auth options";
 
-/** Why no token provider can be made, or null. */
+/** Returns the reason why the token provider cannot be created, or null. */
 function tokenRefusal(authToken: string): StartRefusal | null {
   const [type, ...optionTexts] = authToken.split(",");
   if (type === "" || type === "simple") return null;
@@ -165,9 +165,9 @@ function noProvider(refusal: string, ...before: readonly Notice[]): StartRefusal
 }
 
 /**
- * Whether a member without data can bootstrap or join, as far as its settings tell; logs what etcd
- * logs when it cannot. Call it only when there is no write-ahead log yet: with one, the flags do
- * not count. What the other members say about it is asked by cluster/bootstrap.ts.
+ * Whether the settings allow a member without data to bootstrap or join. If not, logs what etcd
+ * logs. Call it only if there is no write-ahead log yet, because otherwise these flags are ignored.
+ * Checks that query the other members are in cluster/bootstrap.ts.
  */
 export async function checkFreshStart(
   config: Pick<
@@ -194,7 +194,7 @@ export async function checkFreshStart(
   return false;
 }
 
-/** The lines on which a start without data ends. */
+/** Logs the final lines of a failed bootstrap. */
 export function logBootstrapRefusal(log: Logger, refusal: string): void {
   log.error("bootstrap failed", { error: refusal });
   log.fatal("failed to bootstrap the member", { error: refusal });

@@ -1,19 +1,19 @@
 /**
- * Everything that etcd does on request and this program does not do yet, in one place. Asking for
- * it ends the start with a sentence that names the flag: nothing is silently ignored. An entry
- * goes away with the change that brings its function.
+ * The optional etcd features that Kvorum does not support yet. Enabling one fails startup with a
+ * message that names the flag, so nothing is silently ignored. Remove an entry in the change that
+ * implements its feature.
  */
 
 import type { Settings } from "./flags.ts";
 
 interface Asked {
   readonly settings: Settings;
-  /** Kept flags of older releases: their text by name, only those that were set. */
+  /** The raw values of the legacy flags that were set, by name. */
   readonly older: ReadonlyMap<string, string>;
 }
 
 interface Unsupported {
-  /** What the user sees before "is not supported". */
+  /** The part of the error message before "is not supported". */
   readonly subject: string;
   readonly isAskedFor: (asked: Asked) => boolean;
 }
@@ -43,7 +43,7 @@ function older(
   };
 }
 
-/** Why the settings cannot be served by this build, or null. */
+/** Returns the reason why this build does not support the settings, or null. */
 export function unsupportedRefusal(
   settings: Settings,
   olderTexts: ReadonlyMap<string, string>,

@@ -1,7 +1,7 @@
 /**
- * Base64 as the JSON mapping of bytes takes it: the standard or the URL-safe alphabet, not both in
- * one text, padding optional but complete where there is some, line ends ignored. RFC 4648;
- * docs/spec/http.md 5.
+ * Base64 decoding for the JSON mapping of bytes fields. Accepts the standard or the URL-safe
+ * alphabet, but not a mix. Padding is optional but must be complete if present. Line breaks are
+ * ignored. RFC 4648; docs/spec/http.md 5.
  */
 
 const INVALID = 255;
@@ -15,12 +15,12 @@ function makeTable(last: string): Uint8Array {
   return table;
 }
 
-/** Below this the start of the native decoder costs more than it saves. */
+/** Below this size, the native decoder's call overhead outweighs its speed. */
 const LONG_TEXT_BYTES = 1024;
 /** A multiple of four. */
 const PIECE_CHARS = 48 * 1024;
 
-/** The bytes behind a text that is given as ASCII bytes; null when it is not base64. */
+/** Decodes base64 given as ASCII bytes. Returns null if the input is invalid. */
 export function decodeBase64(text: Uint8Array): Uint8Array | null {
   if (text.length >= LONG_TEXT_BYTES && text.length % 4 === 0) {
     const bytes = decodeNatively(text);
@@ -30,16 +30,16 @@ export function decodeBase64(text: Uint8Array): Uint8Array | null {
 }
 
 /**
- * Node's decoder skips what is no base64, so its result counts only where it gives the same text
- * again: for the standard alphabet in its one plain form, as clients write it. In pieces, whose texts
- * stay in the processor's cache: three times as fast for a megabyte.
+ * Node's decoder skips invalid characters, so its result is accepted only if it re-encodes to the
+ * input. That holds for canonical standard base64, which clients normally send. Decoding in chunks
+ * that fit the CPU cache is three times as fast for a megabyte.
  */
 function decodeNatively(text: Uint8Array): Uint8Array | null {
   const source = Buffer.from(text.buffer, text.byteOffset, text.length);
   const bytes = Buffer.allocUnsafeSlow((text.length / 4) * 3);
   let length = 0;
   for (let start = 0; start < text.length; start += PIECE_CHARS) {
-    // Padding before the end is found by a piece that gives too little.
+    // Padding in the middle of the input shows up as a chunk that decoded to too few bytes.
     if (length * 4 !== start * 3) return null;
     const piece = source.toString("latin1", start, start + PIECE_CHARS);
     const end = length + bytes.write(piece, length, "base64");
@@ -50,7 +50,8 @@ function decodeNatively(text: Uint8Array): Uint8Array | null {
 }
 
 function decodeSlowly(text: Uint8Array): Uint8Array | null {
-  // The length that decides about padding counts line ends too, as Go's reader does.
+  // As in Go's decoder, the length that determines whether padding is expected includes line
+  // breaks.
   const isPadded = text.length % 4 === 0;
   let table = standard;
   for (let i = 0; i < text.length; i++) {

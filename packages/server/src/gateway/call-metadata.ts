@@ -1,13 +1,13 @@
 /**
- * The metadata of a call from the headers of an HTTP request. docs/spec/http.md 7.
+ * Derives call metadata from HTTP request headers. docs/spec/http.md 7.
  *
- * `Authorization` becomes `authorization`, a leading `Bearer ` removed; `Grpc-Metadata-X` becomes
- * `x`; headers of the permanent registry become `grpcgateway-...`; others stay outside.
+ * `Authorization` becomes `authorization`, without a leading `Bearer `. `Grpc-Metadata-X` becomes
+ * `x`. Headers in the permanent registry become `grpcgateway-...`. All others are dropped.
  */
 
 import type { HttpExchange } from "../http/exchange.ts";
 
-/** A header that cannot be metadata; the message is the answer's. */
+/** A header that is not valid as metadata. The error message is sent in the response. */
 export class MetadataError extends Error {
   override readonly name = "MetadataError";
 }
@@ -42,7 +42,10 @@ const permanentHeaders: ReadonlySet<string> = new Set([
   "warning",
 ]);
 
-/** First value by name (lower case). @throws MetadataError */
+/**
+ * Returns the first value for each lowercase metadata name.
+ * @throws MetadataError
+ */
 export function callMetadata(exchange: HttpExchange): ReadonlyMap<string, string> {
   const metadata = new Map<string, string>();
   const add = (name: string, value: string): void => {

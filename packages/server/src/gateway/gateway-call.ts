@@ -1,15 +1,14 @@
 /**
- * One call through the JSON gateway, seen from both sides: to the handler it is the same UnaryCall
- * or StreamCall that gRPC gives it; to the client it is one HTTP request and its answer.
- * docs/spec/http.md 5 to 9 and 11.
+ * One call through the JSON gateway. The handler sees the same UnaryCall or StreamCall as with
+ * gRPC, and the client sees one HTTP request and response. docs/spec/http.md 5 to 9 and 11.
  *
- * Life: created when the headers are in; the handler runs when the request message is complete
- * (for bidirectional calls: when the first message is), so a malformed request never reaches one.
- * It ends exactly once, by answer, failure, deadline or departure of the client; afterwards
- * `isOpen` is false and nothing has an effect. Each call is counted in its route as gRPC calls are.
+ * The call is created when the headers arrive. The handler runs once the request message (for
+ * bidirectional calls, the first message) is complete, so a malformed request never reaches it. The
+ * call finishes exactly once, by response, failure, deadline or client disconnect. After that,
+ * `isOpen` is false and all methods are no-ops. Calls are counted in their route like gRPC calls.
  *
  * Deliberate difference from etcd: a bidirectional call whose first value is malformed or missing
- * is answered with 400, where etcd leaves the client without an answer.
+ * gets a 400 response, whereas etcd never responds.
  */
 
 import {
@@ -48,13 +47,13 @@ export interface CallOptions {
   readonly observer: CallObserver;
 }
 
-/** Totals of the gateway and what is rare; observers must not throw. */
+/** Receives the gateway's statistics and rare events. Observers must not throw. */
 export interface CallObserver {
-  /** Protobuf bytes of a message that came in or went out. */
+  /** Reports the protobuf size of a received or sent message. */
   messageReceived(sizeBytes: number): void;
   messageSent(sizeBytes: number): void;
   callEnded(path: string, status: number, durationMs: number): void;
-  /** With everything that a report of slow calls wants to know. */
+  /** Reports a finished unary call with the details needed for slow-call reporting. */
   unaryCallEnded(call: SlowCall): void;
   handlerFailed(path: string, error: unknown): void;
 }
@@ -77,24 +76,24 @@ export class GatewayCall implements UnaryCall, StreamCall {
   readonly #startedMs: number;
   #phase: Phase = "reading";
   #request: Uint8Array | null = null;
-  /** As which it is booked while it is not complete. */
+  /** This call's entry in `IncompleteRequests` while its request is incomplete. */
   readonly #incomplete: IncompleteRequest;
   #hasBegun = false;
   #isBodyComplete = false;
   #isHalfClosed = false;
-  /** Of the body, since the last pause for a turn. */
+  /** Body bytes read since the last yield to the event loop. */
   #turnBytes = 0;
   #isReadingPaused = false;
-  /** The rest of the body has to wait for that. */
+  /** True while reading the body is deferred to the next event-loop iteration. */
   #isTurnAwaited = false;
   #isDelivering = false;
-  /** The last send() said that there is no room. */
+  /** True if the last send() reported backpressure. */
   #isHandlerWaiting = false;
   readonly #output: TextOutput;
   #deadline: TimerHandle | null = null;
   readonly #stall: OutputStall;
   #bodyStall: TimerHandle | null = null;
-  /** Of an answer that comes in parts. */
+  /** JSON encoder for a response that is sent in parts. */
   #parts: JsonParts | null = null;
   #awaitedBytes = 0;
   #onCancel: ((reason: CancelReason) => void) | null = null;
@@ -107,7 +106,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#options = options;
     this.path = route.path;
     this.deadlineMs = deadlineMs;
-    // A certificate's name never counts at the gateway.
+    // The gateway never authenticates by the certificate's common name.
     this.peer = { address: exchange.remoteAddress, tlsCommonName: null };
     this.#body = new JsonBody(limits.maxJsonValueBytes);
     this.#isUnary = route.isUnary;
@@ -126,7 +125,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
         this.#breakOff(GrpcStatus.ResourceExhausted, "server holds too many incomplete requests"),
     };
     route.started++;
-    // A client that says no more looks like one that is gone.
+    // A half-close is indistinguishable from a disconnect.
     exchange.answersHalfClosed = route.isUnary && !droppedWithClient.has(route.path);
     exchange.onGone(() => this.#cancel("closed"));
     exchange.onDrain(() => this.#drained());
@@ -156,7 +155,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     });
   }
 
-  /** The rest of a long body waits for the next turn: all of it may be there already. */
+  /** Yields to the event loop during a long body, which may already be fully buffered. */
   #paceBody(chunkBytes: number): void {
     this.#turnBytes += chunkBytes;
     if (this.#turnBytes < BODY_TURN_BYTES) return;
@@ -175,7 +174,10 @@ export class GatewayCall implements UnaryCall, StreamCall {
     });
   }
 
-  /** Also of a call that is over: the next request on the connection comes behind the body. */
+  /**
+   * Resumes reading even after the call has finished, because the connection's next request follows
+   * the body.
+   */
   #resumeBody(): void {
     if (!this.#isReadingPaused && !this.#isTurnAwaited) this.#options.exchange.resumeBody();
   }
@@ -217,8 +219,8 @@ export class GatewayCall implements UnaryCall, StreamCall {
     if (!this.#isReadingPaused) return;
     this.#isReadingPaused = false;
     this.#resumeBody();
-    // What was read before the pause waits here; a handler in the middle of a message is not
-    // called again from below itself.
+    // Deliver messages buffered before the pause, but do not re-enter a handler that is still
+    // processing one.
     if (!this.#isDelivering) this.#read();
   }
 
@@ -247,7 +249,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   respondInParts(messageBytes: number): void {
     if (this.#phase === "over") return;
     this.#countSent(messageBytes);
-    // The answer is there: how long the client takes for it is not the deadline's affair.
+    // The response is ready. The deadline does not cover the time the client takes to read it.
     this.#stopDeadline();
     this.#awaitedBytes = messageBytes;
     this.#parts = new JsonParts(this.#options.method.response);
@@ -257,7 +259,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   respondPart(part: Uint8Array): boolean {
     if (this.#phase === "over") return false;
     this.#awaitedBytes -= part.length;
-    // Its text may be made when its memory is another's again.
+    // Copy the part, because it may be converted to JSON after the handler has reused its memory.
     const hasRoom = this.#output.write(this.#parts!.add(new Uint8Array(part)));
     if (this.#awaitedBytes === 0) {
       this.#finish(GrpcStatus.OK);
@@ -301,7 +303,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#answerFailure(status, message);
   }
 
-  /** Delivers what the body holds, as far as the handler wants it. */
+  /** Delivers buffered request messages unless the handler has paused reading. */
   #read(): void {
     this.#isDelivering = true;
     try {
@@ -315,26 +317,29 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#bookIncomplete();
   }
 
-  /** Books what is kept of a request that is not complete. */
+  /** Updates the memory accounted to this call's incomplete request. */
   #bookIncomplete(): void {
-    // The message of a unary call waits for the end of the body.
+    // A unary call's message is held until the end of the body.
     const messageBytes = this.#phase === "reading" ? (this.#request?.length ?? 0) : 0;
     this.#options.incomplete.book(this.#incomplete, this.#body.heldBytes + messageBytes);
   }
 
-  /** The one message of a call without request stream. The rest of the body is not looked at. */
+  /**
+   * Reads the single message of a call without a request stream. The rest of the body is ignored.
+   */
   #readRequest(): void {
     if (this.#request === null) {
       const value = this.#body.next();
       if (value !== null) this.#request = this.#toMessage(value);
     }
     const mayRun = this.#isBodyComplete || this.#options.exchange.isConversation;
-    // An empty body is an empty message; on a conversation, nothing has been said yet.
+    // An empty body is an empty message. On a conversation, it only means that nothing has been
+    // sent yet.
     if (this.#isBodyComplete) this.#request ??= this.#toMessage(EMPTY_OBJECT);
     if (this.#request === null || !mayRun || this.#phase !== "reading") return;
     this.#stopWatchingBody();
     this.#phase = "running";
-    // The line end behind the message, say: a call that runs must not give way as incomplete.
+    // Drop trailing bytes such as a newline, so that a running call is not evicted as incomplete.
     this.#body.drop();
     this.#countReceived(this.#request.length);
     this.#runHandler(this.#request);
@@ -342,7 +347,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
 
   #readStream(): void {
     for (let count = 0; this.#phase !== "over" && !this.#isReadingPaused; count++) {
-      // A chunk of a body may hold thousands of short messages.
+      // One body chunk may hold thousands of short messages.
       if (count === MESSAGES_PER_TURN) {
         this.#readOnInNextTurn();
         return;
@@ -376,7 +381,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     return message;
   }
 
-  /** A request that cannot be read. */
+  /** Handles a request that cannot be decoded. */
   #refuse(error: unknown): void {
     if (error instanceof MessageTooLargeError) {
       this.#breakOff(GrpcStatus.ResourceExhausted, error.message);
@@ -386,7 +391,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
       this.#breakOff(GrpcStatus.ResourceExhausted, message);
     } else if (error instanceof JsonSyntaxError || error instanceof JsonMappingError) {
       if (this.#phase === "running" && this.#isBidi) {
-        // A stream that has begun takes a mistake for the end of its requests.
+        // Once a stream has started, a malformed value is treated as the end of its requests.
         this.#isBodyComplete = true;
         this.#request = EMPTY_BYTES;
         this.#halfClose();
@@ -398,7 +403,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     }
   }
 
-  /** Ends it for what its requests are; a handler that runs hears of it. */
+  /** Fails the call because of its requests, and notifies the handler if it is running. */
   #breakOff(status: number, message: string): void {
     const cancel = this.#onCancel;
     this.fail(status, message);
@@ -433,7 +438,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   #answerFailure(status: number, message: string): void {
     const { exchange } = this.#options;
     if (this.#hasBegun && this.#isUnary) {
-      // Half of a message must not look like a whole one.
+      // A truncated message must not look complete.
       exchange.destroy();
       return;
     }
@@ -470,7 +475,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#answerFailure(GrpcStatus.DeadlineExceeded, "context deadline exceeded");
   }
 
-  /** The client is gone. */
+  /** Handles a client disconnect. */
   #cancel(reason: CancelReason): void {
     this.#stall.stop();
     this.#output.stop();
@@ -488,7 +493,10 @@ export class GatewayCall implements UnaryCall, StreamCall {
     }
   }
 
-  /** Books the end. The stall timer stays: what was sent must still get out. */
+  /**
+   * Records the call's completion. The stall timer keeps running, because queued output must still
+   * be sent.
+   */
   #finish(status: number, answer: Uint8Array | null = null, answerBytes = 0): void {
     const { route, clock, observer } = this.#options;
     this.#phase = "over";
@@ -509,7 +517,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     const durationMs = clock.monotonicMs() - this.#startedMs;
     observer.callEnded(this.path, known, durationMs);
     const [request, requestBytes] = [this.#request, this.#request?.length ?? 0];
-    // The client may go on with its body for long.
+    // Release the request, because the client may keep sending its body for a long time.
     this.#request = null;
     if (!this.#isUnary) return;
     const call = { path: this.path, address: this.peer.address, durationMs };
@@ -521,7 +529,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#deadline = null;
   }
 
-  /** (Re)starts the watch on a body that makes no progress while its message is not complete. */
+  /** Starts or restarts the stall timer for a body whose message is still incomplete. */
   #watchBody(): void {
     this.#stopWatchingBody();
     const { exchange, limits, timers } = this.#options;
@@ -548,7 +556,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   }
 }
 
-/** A message over the limit, in grpc-go's words. */
+/** A message over the size limit, with grpc-go's error message. */
 class MessageTooLargeError extends Error {
   override readonly name = "MessageTooLargeError";
 
@@ -557,9 +565,9 @@ class MessageTooLargeError extends Error {
   }
 }
 
-/** Longer messages are turned into text in pieces. */
+/** Longer messages are converted to JSON in chunks. */
 const LARGE_MESSAGE_BYTES = 256 * 1024;
-/** After so many messages of a stream, or so much of a body, the event loop gets its turn. */
+/** Yield to the event loop after this many stream messages or body bytes. */
 const MESSAGES_PER_TURN = 64;
 const BODY_TURN_BYTES = 128 * 1024;
 const EMPTY_OBJECT: Uint8Array = Buffer.from("{}");
@@ -569,7 +577,7 @@ function joined(head: Uint8Array, body: Uint8Array): Uint8Array {
   return body.length === 0 ? head : concatBytes([head, body]);
 }
 
-/** A line of a stream. */
+/** Wraps JSON chunks as one line of a streaming response. */
 function* linePieces(pieces: Iterable<string>): Generator<string, void> {
   yield '{"result":';
   for (const piece of pieces) yield escapeForStream(piece);

@@ -1,7 +1,4 @@
-/**
- * The gateway's paths and the methods behind them. Every path takes POST alone. docs/spec/http.md
- * 4.
- */
+/** Maps gateway paths to gRPC methods. All paths accept only POST. docs/spec/http.md 4. */
 
 import { etcdserverpb, type MethodDescriptor, v3electionpb, v3lockpb } from "@kvorum/proto";
 
@@ -60,8 +57,8 @@ const paths: readonly (readonly [path: string, method: string])[] = [
 ];
 
 /**
- * Unary methods that end with their client's side of the connection, as in etcd: nothing is lost with a
- * read, and whoever waits for a lock must not keep a place.
+ * Unary methods that are canceled when the client half-closes the connection, as in etcd. Canceling
+ * a read loses nothing, and a lock waiter must not keep its queue position.
  */
 export const droppedWithClient: ReadonlySet<string> = new Set([
   "/etcdserverpb.KV/Range",
@@ -69,7 +66,7 @@ export const droppedWithClient: ReadonlySet<string> = new Set([
   "/v3electionpb.Election/Campaign",
 ]);
 
-/** The method behind each path. */
+/** The gRPC method for each gateway path. */
 export const gatewayMethods: ReadonlyMap<string, MethodDescriptor> = makeTable();
 
 function makeTable(): ReadonlyMap<string, MethodDescriptor> {

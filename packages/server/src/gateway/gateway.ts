@@ -1,6 +1,6 @@
 /**
- * The JSON gateway below /v3/: finds the method behind a path and runs its handler in this
- * process, without a socket in between. docs/spec/http.md 4 to 11.
+ * The JSON gateway under /v3/. Looks up the method for a path and runs its handler in-process,
+ * without going through a socket. docs/spec/http.md 4 to 11.
  */
 
 import type { Clock, Timers } from "@kvorum/base";
@@ -19,12 +19,12 @@ export interface GatewayOptions {
   readonly limits: Partial<GatewayLimits>;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** What ended and what went wrong, for latency metrics and logs. */
+  /** Receives call completions and failures, for latency metrics and logs. */
   readonly observer?: Partial<Pick<CallObserver, "callEnded" | "unaryCallEnded" | "handlerFailed">>;
 }
 
 export class Gateway {
-  /** Protobuf bytes of the messages of all calls so far; read-only for others. */
+  /** Total protobuf message bytes across all calls. Read-only outside this class. */
   messageBytesReceived = 0;
   messageBytesSent = 0;
   readonly limits: GatewayLimits;
@@ -50,7 +50,7 @@ export class Gateway {
     };
   }
 
-  /** Answers a request whose path begins with /v3/. */
+  /** Handles a request whose path starts with /v3/. */
   handle(exchange: HttpExchange, path: string): void {
     const method = gatewayMethods.get(path);
     if (method === undefined) {
@@ -98,10 +98,13 @@ export class Gateway {
   }
 }
 
-/** The longest time that a timer can wait; a deadline beyond it never comes about. */
+/** The maximum timer delay. Longer deadlines are clamped to it and never expire in practice. */
 const MAX_TIMER_MS = 0x7fff_ffff;
 
-/** A form that names another method: etcd follows it, and then no route has that method. */
+/**
+ * Detects a form request that overrides the HTTP method. etcd honors the override, and no route
+ * matches the resulting method.
+ */
 function overridesMethod(exchange: HttpExchange): boolean {
   return (
     (exchange.header("x-http-method-override") ?? "") !== "" &&

@@ -1,9 +1,9 @@
 /**
- * The JSON values of a request body, one after the other, out of the pieces in which it arrives.
- * docs/spec/http.md 5, 9 and 11.
+ * Extracts consecutive JSON values from the chunks of a request body. docs/spec/http.md 5, 9 and
+ * 11.
  *
- * Memory: the value that is being read, up to the limit, and the piece that was pushed last.
- * Whoever pushes waits with the next piece until `next` has given null.
+ * Buffers the current value, up to the limit, and the most recent chunk. The caller should not push
+ * another chunk until `next` has returned null.
  */
 
 import { JsonScanner } from "./json-scanner.ts";
@@ -19,16 +19,16 @@ export class JsonTooLargeError extends Error {
   }
 }
 
-/** What a piece takes beside its bytes, about. */
+/** Approximate memory overhead per chunk. */
 const PIECE_OVERHEAD_BYTES = 256;
 
 export class JsonBody {
   readonly #scanner = new JsonScanner();
   readonly #maxValueBytes: number;
-  /** Complete pieces of the value that is being read. */
+  /** Fully scanned chunks of the current value. */
   #parts: Uint8Array[] = [];
   #partsBytes = 0;
-  /** What was pushed last, from `#offset` on not looked at yet. */
+  /** The most recent chunk. Bytes from `#offset` on have not been scanned. */
   #piece: Uint8Array | null = null;
   #offset = 0;
   #isEnded = false;
@@ -37,34 +37,34 @@ export class JsonBody {
     this.#maxValueBytes = maxValueBytes;
   }
 
-  /** Memory that the body takes now. */
+  /** Memory currently held by the body. */
   get heldBytes(): number {
     const waitingBytes = this.#piece === null ? 0 : this.#piece.length - this.#offset;
     return this.#partsBytes + this.#parts.length * PIECE_OVERHEAD_BYTES + waitingBytes;
   }
 
-  /** Gives the next piece; the bytes are kept until the value that they belong to is out. */
+  /** Adds a chunk. Its bytes are retained until the value they belong to has been returned. */
   push(piece: Uint8Array): void {
     this.#piece =
       this.#piece === null ? piece : Buffer.concat([this.#piece.subarray(this.#offset), piece]);
     this.#offset = 0;
   }
 
-  /** Lets go of everything; the body is of no use afterwards. */
+  /** Releases all buffers. The body cannot be used afterwards. */
   drop(): void {
     this.#piece = null;
     this.#parts = [];
     this.#partsBytes = 0;
   }
 
-  /** There are no more pieces. */
+  /** Signals that there are no more chunks. */
   end(): void {
     this.#isEnded = true;
   }
 
   /**
-   * The next value, or null when none is complete.
-   * @throws JsonSyntaxError, JsonTooLargeError; the body is of no use after either
+   * Returns the next value, or null if none is complete.
+   * @throws JsonSyntaxError, JsonTooLargeError; the body cannot be used after either
    */
   next(): Uint8Array | null {
     const piece = this.#piece;

@@ -1,8 +1,8 @@
 /**
- * JSON of a message that comes in parts, each turned into text as it comes, so that neither the
- * message nor its text lies in memory whole, and in pieces, so that no value holds up the event loop,
- * however long it is. For messages whose fields are declared, and encoded, in the order of their
- * numbers, as large answers are.
+ * Incremental JSON encoding of a protobuf message that arrives in parts. Each part is converted on
+ * arrival, so neither the message nor its JSON is ever fully in memory. Output is produced in
+ * chunks, so even a very long value does not block the event loop. Fields must be declared and
+ * encoded in field number order, as they are in large responses.
  */
 
 import { assert, concatBytes, EMPTY_BYTES } from "@kvorum/base";
@@ -10,12 +10,12 @@ import type { FieldDescriptor, MessageDescriptor } from "@kvorum/proto";
 import { elementToJson, encodeBase64, fieldToJson } from "./proto-to-json.ts";
 
 const LENGTH_DELIMITED = 2;
-/** So much of a message becomes one piece of text; in base64 a multiple of three bytes. */
+/** Message bytes converted per output chunk. A multiple of three, for base64. */
 const PIECE_BYTES = 3 * 16 * 1024;
 
 /**
- * The JSON text of a message in pieces.
- * @param head - fields in front of the others
+ * Yields the JSON text of a message in chunks.
+ * @param head - encoded fields that precede those in `message`
  */
 export function* jsonPieces(
   descriptor: MessageDescriptor,
@@ -30,16 +30,16 @@ export function* jsonPieces(
 
 export class JsonParts {
   readonly #descriptor: MessageDescriptor;
-  /** The beginning of a field whose end has not come yet. */
+  /** The bytes received so far of an incomplete field. */
   #rest: Uint8Array[] = [];
   #restBytes = 0;
-  /** The length of that field, as far as it is known. */
+  /** The total length of the incomplete field, if known. */
   #awaitedBytes = 0;
-  /** A long message in this one whose end has not come yet, such as a range in a transaction. */
+  /** A long nested message that is still incomplete, such as a range in a transaction. */
   #inner: { readonly json: JsonParts; awaitedBytes: number } | null = null;
-  /** Fields that are no lists of messages or bytes and that stand behind what is written. */
+  /** Encoded fields not written yet, other than repeated message or bytes fields. */
   readonly #single: Uint8Array[] = [];
-  /** Position in the declaration of the next field to write. */
+  /** Declaration index of the next field to write. */
   #next = 0;
   #openList: FieldDescriptor | null = null;
   #text = "{";
@@ -50,8 +50,8 @@ export class JsonParts {
   }
 
   /**
-   * The text that the part adds, in pieces. All are to be taken before those of the next part; the
-   * part must stay as it is until then.
+   * Yields the JSON for `part` in chunks. The caller must consume them all before those of the next
+   * part, and must not modify `part` until then.
    */
   *add(part: Uint8Array): Generator<string, void> {
     const bytes = this.#withRest(yield* this.#addToInner(part));
@@ -74,7 +74,7 @@ export class JsonParts {
     if (innerStart !== null) yield* this.#addToInner(bytes.subarray(innerStart));
   }
 
-  /** The text behind the last part. */
+  /** Yields the JSON that follows the last part. */
   *end(): Generator<string, void> {
     assert(this.#restBytes === 0 && this.#inner === null, "a message ends inside a field");
     this.#closeList();
@@ -83,7 +83,10 @@ export class JsonParts {
     yield this.#take();
   }
 
-  /** Where the content of the unfinished field at `start` begins; null where it is no long message. */
+  /**
+   * If the incomplete field at `start` is a long message, starts encoding it and returns its
+   * content offset. Otherwise returns null.
+   */
   #beginInner(bytes: Uint8Array, start: number): number | null {
     const head = headAt(bytes, start);
     if (head === null || head.end - head.content <= PIECE_BYTES) return null;
@@ -95,7 +98,7 @@ export class JsonParts {
     return head.content;
   }
 
-  /** Returns what lies behind the inner message. */
+  /** Feeds `part` to the nested message and returns the bytes after that message's end. */
   *#addToInner(part: Uint8Array): Generator<string, Uint8Array> {
     const inner = this.#inner;
     if (inner === null) return part;
@@ -109,7 +112,10 @@ export class JsonParts {
     return part.subarray(own.length);
   }
 
-  /** The part behind what is left of those before; null while the end of a long field is awaited. */
+  /**
+   * Prepends the leftover bytes of earlier parts. Returns null while a long field is still
+   * incomplete.
+   */
   #withRest(part: Uint8Array): Uint8Array | null {
     if (this.#restBytes === 0) return part;
     if (this.#restBytes + part.length < this.#awaitedBytes) {
@@ -126,7 +132,7 @@ export class JsonParts {
     this.#awaitedBytes = headAt(rest, 0)?.end ?? 0;
   }
 
-  /** Writes a long value in pieces. False: it is of a type that has no long ones. */
+  /** Writes a long value in chunks. Returns false if the field is neither a message nor bytes. */
   *#long(number: number, content: Uint8Array): Generator<string, boolean> {
     const position = this.#positionOf(number);
     const field = this.#descriptor.fields[position];
@@ -162,7 +168,7 @@ export class JsonParts {
     return this.#descriptor.fields.findIndex((field) => field.number === number);
   }
 
-  /** Writes what comes before a value of the field at a position of the declaration. */
+  /** Writes the JSON that precedes a value of the field at declaration index `position`. */
   #lead(position: number): void {
     const field = this.#descriptor.fields[position]!;
     if (this.#openList !== field) {
@@ -180,7 +186,7 @@ export class JsonParts {
     this.#openList = null;
   }
 
-  /** Writes the fields before a position of the declaration that are not written yet. */
+  /** Writes all pending fields before declaration index `end`. */
   #writeSingle(end: number): void {
     const values = this.#descriptor.decode(concatBytes(this.#single.splice(0)));
     for (; this.#next < end; this.#next++) {
@@ -200,18 +206,21 @@ export class JsonParts {
 
 interface FoundField {
   readonly number: number;
-  /** Where its content begins, and where it ends. */
+  /** Start and end offsets of the field's content. */
   readonly content: number;
   readonly end: number;
 }
 
-/** The field at `start`, if it is there whole. */
+/** Returns the field at `start`, or null if it is incomplete. */
 function fieldAt(bytes: Uint8Array, start: number): FoundField | null {
   const field = headAt(bytes, start);
   return field === null || field.end > bytes.length ? null : field;
 }
 
-/** The same, whether its end is there or not. Answers have varints and length-delimited fields. */
+/**
+ * Like `fieldAt`, but the content may be incomplete. Responses contain only varint and
+ * length-delimited fields.
+ */
 function headAt(bytes: Uint8Array, start: number): FoundField | null {
   const tag = varintAt(bytes, start);
   const value = tag === null ? null : varintAt(bytes, tag.end);

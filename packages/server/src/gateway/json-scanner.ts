@@ -1,9 +1,9 @@
 /**
- * Finds the end of a JSON value in bytes that arrive in pieces, and the first mistake in it, with
- * the words of Go's JSON reader. RFC 8259; docs/spec/http.md 5.
+ * Incremental scanner that finds the end of a JSON value or its first syntax error, using the error
+ * messages of Go's JSON decoder. RFC 8259; docs/spec/http.md 5.
  *
- * Constant memory for each level of nesting and none for anything else: a value is looked at byte
- * by byte and never built. Numbers of any length, and any number of keys, cost their bytes only.
+ * Uses constant memory per nesting level and none otherwise, because values are scanned byte by
+ * byte and never built. Arbitrarily long numbers and any number of keys cost only their bytes.
  */
 
 import { assert } from "@kvorum/base";
@@ -13,13 +13,13 @@ export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
 }
 
-/** Deeper nesting is refused, as Go's reader does. */
+/** Deeper nesting is rejected, as in Go's decoder. */
 const MAX_DEPTH = 10_000;
 
 const OBJECT = 1;
 const ARRAY = 2;
 
-/** What the next byte belongs to. */
+/** Scanner states, named after what the next byte belongs to. */
 const State = {
   value: 0,
   valueOrEnd: 1,
@@ -57,20 +57,20 @@ export class JsonScanner {
   #literalPosition = 0;
   #unicodeDigits = 0;
 
-  /** True when a value has begun and not ended. */
+  /** True in the middle of a value. */
   get isInside(): boolean {
     return this.#state !== State.done && (this.#state !== State.value || this.#stack.length > 0);
   }
 
-  /** Makes ready for the next value. */
+  /** Resets the scanner for the next value. */
   reset(): void {
     this.#state = State.value;
     this.#stack.length = 0;
   }
 
   /**
-   * Reads on. Blanks before the value count as read.
-   * @returns the offset behind the value's last byte, or -1 when it has not ended yet
+   * Continues scanning at `start`. Leading whitespace is consumed.
+   * @returns the offset after the value's last byte, or -1 if the value is incomplete
    * @throws JsonSyntaxError
    */
   scan(bytes: Uint8Array, start: number): number {
@@ -96,7 +96,8 @@ export class JsonScanner {
   }
 
   /**
-   * The input is over. True: a value ended just here (a bare number); false: there was none.
+   * Signals the end of input. Returns true if that completes a value (a bare number), or false if
+   * no value was in progress.
    * @throws JsonSyntaxError in the middle of a value
    */
   finish(): boolean {
@@ -108,7 +109,7 @@ export class JsonScanner {
     throw new JsonSyntaxError("unexpected EOF");
   }
 
-  /** True for a byte that cannot go on a number which could end here. */
+  /** Returns true if the current number is complete and `byte` cannot continue it. */
   #endsNumber(byte: number): boolean {
     switch (this.#state) {
       case State.zero:
@@ -343,7 +344,7 @@ function unexpected(byte: number, context: string): JsonSyntaxError {
   return new JsonSyntaxError(`invalid character ${quoteByte(byte)} ${context}`);
 }
 
-/** A byte as Go shows it in these errors. */
+/** Quotes a byte as Go does in JSON syntax errors. */
 function quoteByte(byte: number): string {
   switch (byte) {
     case 0x27:

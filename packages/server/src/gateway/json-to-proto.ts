@@ -1,12 +1,12 @@
 /**
- * From JSON text to the protobuf message that it stands for: the proto3 JSON mapping with the
- * choices of etcd's gateway. docs/spec/http.md 5.
+ * Converts JSON to protobuf using the proto3 JSON mapping with the options of etcd's gateway.
+ * docs/spec/http.md 5.
  *
- * The text is taken straight to protobuf bytes, without objects in between: 64-bit integers stay
- * exact, and unknown fields, at any depth and in any number, cost their bytes only. Fields are
- * written in the order of the text; zero values are left out where absent means the same.
- * A value whose syntax JsonScanner has approved is expected; mistakes of meaning carry the texts
- * of Go's mapper, with line and column (both from 1).
+ * JSON is transcoded directly to protobuf bytes without intermediate objects, so 64-bit integers
+ * stay exact, and unknown fields of any depth or number cost only their bytes. Fields are written
+ * in input order, and zero values are omitted if absence means the same. The input must already
+ * have passed JsonScanner. Semantic errors use the messages of Go's mapper, with 1-based line and
+ * column.
  */
 
 import { isUtf8 } from "node:buffer";
@@ -15,16 +15,16 @@ import { type FieldDescriptor, MAX_MESSAGE_DEPTH, type MessageDescriptor } from 
 import { decodeBase64 } from "./base64.ts";
 import { ProtoBuilder } from "./proto-builder.ts";
 
-/** JSON that is not the message that it should be. */
+/** Valid JSON that does not match the expected message type. */
 export class JsonMappingError extends Error {
   override readonly name = "JsonMappingError";
 }
 
-/** A raw value is shown up to here in an error. */
+/** Maximum bytes of a raw value shown in an error message. */
 const MAX_SHOWN_BYTES = 256;
 /** No field name is longer, so longer keys need not be read. */
 const MAX_NAME_BYTES = 64;
-/** Up to here a loop finds the end of a string as fast as native code. */
+/** Up to this length, a loop finds the end of a string as fast as native code. */
 const SHORT_STRING_BYTES = 64;
 
 interface FieldPlan {
@@ -35,7 +35,7 @@ interface FieldPlan {
 interface MessagePlan {
   /** By proto name and by JSON name. */
   readonly fields: ReadonlyMap<string, FieldPlan>;
-  /** 1 for each byte that such a name begins with: most unknown keys need not be read. */
+  /** 1 for each byte that starts a field name, so that most unknown keys need not be decoded. */
   readonly firstBytes: Uint8Array;
   readonly fieldsCount: number;
 }
@@ -58,8 +58,8 @@ function planOf(descriptor: MessageDescriptor): MessagePlan {
 }
 
 /**
- * The encoded message.
- * @param text - one JSON value, its syntax checked, blanks around it allowed
+ * Converts JSON text to an encoded protobuf message.
+ * @param text - one syntactically valid JSON value, optionally surrounded by whitespace
  * @throws JsonMappingError
  */
 export function jsonToProto(descriptor: MessageDescriptor, text: Uint8Array): Uint8Array {
@@ -81,7 +81,7 @@ class Decoder {
   readonly #text: Buffer;
   #position = 0;
   #depth = 0;
-  /** Of the string token that was read last. */
+  /** Whether the last string token contained escapes. */
   #hasEscapes = false;
 
   constructor(text: Uint8Array) {
@@ -120,7 +120,7 @@ class Decoder {
         throw this.#mistake(keyStart, `duplicate field ${this.#tokenAt(keyStart)}`);
       }
       seen[position] = 1;
-      // A null leaves the field as it is, but counts as its one appearance.
+      // A null leaves the field unset but still counts for duplicate detection.
       if (this.#text[valueStart] === 0x6e) {
         this.#skipValue();
         continue;
@@ -170,7 +170,10 @@ class Decoder {
     this.#position++;
   }
 
-  /** One value with its tag. @param isShown - written even when it is zero */
+  /**
+   * Writes one value with its tag.
+   * @param isShown - write the value even if it is zero
+   */
   #single(field: FieldDescriptor, isShown: boolean): void {
     switch (field.type) {
       case "message": {
@@ -203,7 +206,7 @@ class Decoder {
     this.output.lengthDelimited(value);
   }
 
-  /** A boolean, integer or enum; null for an enum name that is not known, which is left out. */
+  /** Reads a boolean, integer or enum. Returns null for an unknown enum name, which is omitted. */
   #number(field: FieldDescriptor): bigint | null {
     const start = this.#skipBlanks();
     const first = this.#text[start]!;
@@ -264,7 +267,10 @@ class Decoder {
     return Buffer.from(plain, "utf8");
   }
 
-  /** The key at the position, without its quotes; empty for one that no field can have. */
+  /**
+   * Reads the key at the current position, without quotes. Returns "" for a key that cannot be a
+   * field name.
+   */
   #key(firstBytes: Uint8Array): string {
     const start = this.#position;
     const end = this.#skipValue();
@@ -275,7 +281,7 @@ class Decoder {
     return end - start > 6 * MAX_NAME_BYTES ? "" : (this.#decodeString(start, end) ?? "");
   }
 
-  /** The text of a string token; null for bad UTF-8 or half a surrogate pair. */
+  /** Decodes a string token. Returns null for invalid UTF-8 or a lone surrogate. */
   #decodeString(start: number, end: number): string | null {
     const raw = this.#text.subarray(start, end);
     if (!isUtf8(raw)) return null;
@@ -287,7 +293,7 @@ class Decoder {
     return bytesToLatin1(this.#text, start, end);
   }
 
-  /** Steps over blanks and says where it stands then. */
+  /** Skips whitespace and returns the new position. */
   #skipBlanks(): number {
     const text = this.#text;
     let position = this.#position;
@@ -300,7 +306,7 @@ class Decoder {
     return position;
   }
 
-  /** Steps over the value at the position, whatever it is, and says where it ended. */
+  /** Skips the value at the current position and returns its end offset. */
   #skipValue(): number {
     const text = this.#text;
     let position = this.#position;
@@ -327,14 +333,14 @@ class Decoder {
     return position;
   }
 
-  /** The offset behind the closing quote of the string that begins at `start`. */
+  /** Returns the offset after the closing quote of the string at `start`. */
   #skipString(start: number): number {
     const text = this.#text;
     let position = start + 1;
     let shortEnd = position + SHORT_STRING_BYTES;
     for (;;) {
       if (position >= shortEnd) {
-        // Once, or a string full of escapes would be searched to its end for each.
+        // Search only once, or a string full of escapes would be rescanned to its end for each one.
         shortEnd = Number.POSITIVE_INFINITY;
         position = this.#skipPlain(position);
       }
@@ -348,7 +354,10 @@ class Decoder {
     }
   }
 
-  /** The end of the string, or its first escape: natively, since a value may be megabytes. */
+  /**
+   * Finds the end of the string or its first escape. Uses native search because a value may be
+   * megabytes long.
+   */
   #skipPlain(start: number): number {
     const end = this.#text.indexOf(QUOTE, start);
     const backslash = this.#text.subarray(start, end).indexOf(BACKSLASH);
@@ -377,7 +386,7 @@ class Decoder {
     return new JsonMappingError(`proto: (${this.#place(start)}): ${message}`);
   }
 
-  /** The raw token at an offset, cut to a length that an error can carry. */
+  /** Returns the raw token at `start`, truncated for use in an error message. */
   #tokenAt(start: number): string {
     const first = this.#text[start]!;
     if (first === OPEN_OBJECT) return "{";
@@ -414,7 +423,7 @@ const numberPattern = /^(-?)(0|[1-9][0-9]*)(?:\.([0-9]+))?(?:[eE]([+-]?[0-9]+))?
 /** Decimal digits of the largest 64-bit integer. */
 const MAX_DIGITS = 20;
 
-/** The integer that a JSON number is, in any of its forms; null when it is none. */
+/** Parses a JSON number in any notation as an integer. Returns null if it is not one. */
 export function parseInteger(text: string): bigint | null {
   const match = numberPattern.exec(text);
   if (match === null) return null;
@@ -423,7 +432,7 @@ export function parseInteger(text: string): bigint | null {
   const significant = trimZeros(digits);
   if (significant.length === 0) return 0n;
   const exponentText = match[4] ?? "0";
-  // An exponent of many digits moves the point out of all range, or away from the integers.
+  // With a very long exponent, the value is either out of range or not an integer.
   const exponent = exponentText.length > 12 ? Number.NaN : Number(exponentText);
   const zeros = whole.length + exponent - significant.end;
   if (!(zeros >= 0) || significant.length + zeros > MAX_DIGITS) return null;
@@ -431,7 +440,7 @@ export function parseInteger(text: string): bigint | null {
   return match[1] === "-" ? -value : value;
 }
 
-/** Where the digits other than leading and trailing zeros are. */
+/** Returns the range of `digits` without leading and trailing zeros. */
 function trimZeros(digits: string): { start: number; end: number; length: number } {
   let start = 0;
   let end = digits.length;

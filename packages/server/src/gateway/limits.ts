@@ -1,26 +1,32 @@
 /**
- * Bounds of the JSON gateway. Sizes are bytes, times milliseconds. docs/spec/http.md 11.
+ * Limits of the JSON gateway. Sizes are in bytes and times in milliseconds. docs/spec/http.md 11.
  */
 
 import { assert } from "@kvorum/base";
 
 export interface GatewayLimits {
-  /** One request as protobuf (flag, plus 512 KiB); above: ResourceExhausted in grpc-go's words. */
+  /**
+   * Maximum protobuf size of a request (the flag plus 512 KiB). Larger requests fail with
+   * ResourceExhausted and grpc-go's error message.
+   */
   readonly maxReceiveMessageBytes: number;
   /**
-   * One request as JSON text, blanks and unknown fields included; above: ResourceExhausted. A
-   * message can take eight times its size (base64 whose every letter is a \u escape), so nothing
-   * that the limit above admits is refused by this one.
+   * Maximum JSON size of a request, including whitespace and unknown fields. Larger requests fail
+   * with ResourceExhausted. A message can expand eightfold (base64 with every character as a \u
+   * escape), so this limit rejects nothing that `maxReceiveMessageBytes` allows.
    */
   readonly maxJsonValueBytes: number;
   /**
-   * What all calls together keep of requests that are not complete; above: ResourceExhausted for
-   * calls of the client that keeps most.
+   * Maximum memory held for incomplete requests across all calls. Above it, calls of the client
+   * that holds the most fail with ResourceExhausted.
    */
   readonly maxIncompleteBytes: number;
-  /** Unsent output of one stream; above: `send` gives false and the handler waits for a drain. */
+  /**
+   * Maximum unsent output per stream. Above it, `send` returns false and the handler waits for a
+   * drain.
+   */
   readonly maxQueuedOutputBytes: number;
-  /** A reader that takes nothing for this long while output waits is disconnected. */
+  /** A client that reads nothing for this long while output is pending is disconnected. */
   readonly outputStallTimeoutMs: number;
   /** A request whose body makes no progress for this long before it is complete is disconnected. */
   readonly bodyStallTimeoutMs: number;
@@ -28,7 +34,7 @@ export interface GatewayLimits {
 
 const MIB = 1024 * 1024;
 
-/** Text forms of a byte: base64 is 4/3, each letter of it at most six as an escape. */
+/** Worst-case JSON expansion of a byte: 4/3 for base64, times six if each character is escaped. */
 const JSON_EXPANSION = 8;
 
 export function gatewayLimits(changes: Partial<GatewayLimits>): GatewayLimits {

@@ -1,6 +1,6 @@
 /**
- * A protobuf message that is written without knowing its size beforehand: one growing buffer,
- * lengths put in behind their content. For messages whose fields come in any order.
+ * Builds a protobuf message of unknown size in one growable buffer, filling in each length after
+ * its content is written. For messages whose fields arrive in any order.
  */
 
 const INITIAL_BYTES = 256;
@@ -43,7 +43,7 @@ export class ProtoBuilder {
     this.#bytes[this.#length++] = Number(rest);
   }
 
-  /** A length and the bytes. */
+  /** Writes a length prefix followed by `bytes`. */
   lengthDelimited(bytes: Uint8Array): void {
     this.varint(bytes.length);
     this.#reserve(bytes.length);
@@ -51,13 +51,16 @@ export class ProtoBuilder {
     this.#length += bytes.length;
   }
 
-  /** Begins a part whose length is not known yet; end it with closeLength. */
+  /** Starts a length-delimited section of unknown length. Finish it with `closeLength`. */
   openLength(): number {
     this.#reserve(1);
     return this.#length++;
   }
 
-  /** @param mark - what openLength gave */
+  /**
+   * Fills in the length of a section.
+   * @param mark - the value returned by `openLength`
+   */
   closeLength(mark: number): void {
     const start = mark + 1;
     const size = this.#length - start;

@@ -1,7 +1,7 @@
 /**
- * From an encoded protobuf message to JSON text, as etcd's gateway prints it: proto names, fields
- * in declaration order, zero values left out, 64-bit integers as strings, enums by name, bytes as
- * padded base64, no blanks. docs/spec/http.md 6.
+ * Converts an encoded protobuf message to JSON in the format of etcd's gateway: proto field names,
+ * declaration order, zero values omitted, 64-bit integers as strings, enums by name, bytes as
+ * padded base64, and no whitespace. docs/spec/http.md 6.
  */
 
 import { assert } from "@kvorum/base";
@@ -12,7 +12,10 @@ export function protoToJson(descriptor: MessageDescriptor, bytes: Uint8Array): s
   return messageToJson(descriptor, descriptor.decode(bytes));
 }
 
-/** The same with `<`, `>`, `&` and line separators escaped, as in lines of a stream. */
+/**
+ * Escapes `<`, `>`, `&` and Unicode line separators in JSON text, for the lines of a streaming
+ * response.
+ */
 export function escapeForStream(json: string): string {
   return needsEscape.test(json) ? json.replace(allEscaped, escapeChar) : json;
 }
@@ -83,7 +86,7 @@ export function encodeBase64(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString("base64");
 }
 
-/** An element of a list of messages or of bytes, as it is encoded. */
+/** Converts one encoded element of a repeated message or bytes field to JSON. */
 export function elementToJson(field: FieldDescriptor, content: Uint8Array): string {
   return field.type === "message"
     ? protoToJson(field.message!(), content)

@@ -7,7 +7,7 @@ const httpStatuses: readonly number[] = [
   200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401,
 ];
 
-/** The HTTP status of a gRPC one; 500 for a number outside the table. */
+/** Maps a gRPC status to an HTTP status. Unknown codes map to 500. */
 export function httpStatusOf(status: number): number {
   return httpStatuses[status] ?? httpStatuses[GrpcStatus.Internal]!;
 }
@@ -22,7 +22,7 @@ export function errorLine(status: number, message: string): string {
   return `{"error":${escapeForStream(errorBody(status, message))}}\n`;
 }
 
-/** A message as the value of an HTTP header, which may hold printable ASCII only. */
+/** Sanitizes a message for use as an HTTP header value, which may contain only printable ASCII. */
 export function headerText(message: string): string {
   return message.replaceAll(/[^\x20-\x7e]/g, "?");
 }

@@ -1,11 +1,11 @@
 /**
- * WebSockets below /v3/: a connection stands for one POST whose body is the frames that come in,
- * each line of the answer going out as a text frame. docs/spec/http.md 10.
+ * WebSockets under /v3/. A connection represents one POST: incoming frames form the body, and each
+ * line of the response is sent as a text frame. docs/spec/http.md 10.
  *
- * Credentials come in the `Bearer, <token>` subprotocol or the `token` cookie, for browsers cannot
- * set headers; the Authorization header itself is not taken. Unary and server-streaming calls run
- * with the first value, as etcd 3.4 did it; later releases never answer them. When the call is
- * over the connection is closed, with a close frame.
+ * Because browsers cannot set headers, credentials come from the `Bearer, <token>` subprotocol or
+ * the `token` cookie. The Authorization header is ignored. Unary and server-streaming calls run on
+ * the first value, as in etcd 3.4; later releases never respond to them. When the call finishes,
+ * the connection is closed with a close frame.
  */
 
 import type { IncomingMessage } from "node:http";
@@ -18,7 +18,10 @@ import type { WebSocket, WebSocketServer } from "ws";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
 
 export interface WebSocketOptions {
-  /** One incoming message, in bytes; above: closed with 1009. */
+  /**
+   * Maximum size of an incoming message in bytes. A larger one closes the connection with code
+   * 1009.
+   */
   readonly maxMessageBytes: number;
   readonly maxQueuedOutputBytes: number;
 }
@@ -31,7 +34,7 @@ export class GatewayWebSockets {
     this.#options = options;
   }
 
-  /** Completes the handshake, then calls back with the request that the connection stands for. */
+  /** Completes the handshake, then calls `run` with the request that the connection represents. */
   accept(
     request: IncomingMessage,
     socket: Duplex,
@@ -45,7 +48,7 @@ export class GatewayWebSockets {
   }
 }
 
-/** The library is loaded with the first WebSocket: most members never see one. */
+/** Loads the `ws` library on first use, because most members never receive a WebSocket. */
 function createServer({ maxMessageBytes }: WebSocketOptions): WebSocketServer {
   const library = createRequire(import.meta.url)("ws") as typeof ws;
   return new library.WebSocketServer({
@@ -68,7 +71,7 @@ class WebSocketExchange implements HttpExchange {
   readonly tlsCommonName = null;
   readonly isConversation = true;
   readonly hasBegun = true;
-  /** Such a client has closed the WebSocket. */
+  /** A client that half-closes has closed the WebSocket. */
   answersHalfClosed = false;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
@@ -89,7 +92,7 @@ class WebSocketExchange implements HttpExchange {
     this.headers = innerHeaders(request);
     webSocket.binaryType = "nodebuffer";
     webSocket.on("error", () => {
-      // A close event follows, which says all that matters here.
+      // Errors are handled by the close event that follows.
     });
     webSocket.on("close", () => {
       this.#isGone = true;
@@ -111,7 +114,7 @@ class WebSocketExchange implements HttpExchange {
   }
 
   setHeader(): void {
-    // Headers and status of the inner answer have no place on a WebSocket.
+    // A WebSocket cannot carry the inner response's headers or status.
   }
 
   begin(): void {
@@ -135,7 +138,7 @@ class WebSocketExchange implements HttpExchange {
     return !this.#isFull;
   }
 
-  /** The beginning of a line goes out as a fragment of its frame. */
+  /** Sends a line as a text frame, or a partial line as a fragment. */
   #send(text: string, isWhole: boolean): void {
     this.#isInsideLine = !isWhole;
     this.#webSocket.send(text, { binary: false, fin: isWhole }, () => this.#sent());
@@ -164,7 +167,7 @@ class WebSocketExchange implements HttpExchange {
   readBody(reader: BodyReader): void {
     this.#webSocket.on("message", (data: Buffer) => {
       reader.onChunk(data);
-      // The newline ends a bare number, as it does in etcd.
+      // The newline terminates a bare number, as in etcd.
       reader.onChunk(NEWLINE);
     });
   }
@@ -184,7 +187,10 @@ class WebSocketExchange implements HttpExchange {
   }
 }
 
-/** What of the handshake's headers the inner request keeps, and the credentials it finds there. */
+/**
+ * Builds the inner request's headers from selected handshake headers and the credentials found in
+ * the handshake.
+ */
 function innerHeaders(request: IncomingMessage): readonly (readonly [string, string])[] {
   const headers: (readonly [string, string])[] = [];
   for (const name of ["origin", "referer"]) {

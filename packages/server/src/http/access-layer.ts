@@ -1,18 +1,18 @@
 /**
- * What every request on a client listener passes before it is routed: the old path prefix, the host
- * whitelist, the refusal of client certificates at the gateway, CORS, OPTIONS. docs/spec/http.md 2.
- * Metrics and peer listeners have none of it.
+ * Steps applied to every request on a client listener before routing: the legacy path prefix, the
+ * host whitelist, rejection of client certificates at the gateway, CORS and OPTIONS.
+ * docs/spec/http.md 2. They do not apply to metrics and peer listeners.
  */
 
 import type { HttpExchange } from "./exchange.ts";
 import { plainError } from "./plain-answer.ts";
 
 export interface AccessRules {
-  /** Names that the Host header may hold on plain connections; `*` or nothing allows all. */
+  /** Allowed Host header values on plaintext connections. `*` or an empty list allows all. */
   readonly hostWhitelist: readonly string[];
-  /** Origins as browsers send them; `*` or nothing allows all. */
+  /** Allowed origins, as browsers send them. `*` or an empty list allows all. */
   readonly corsOrigins: readonly string[];
-  /** --client-cert-auth together with the gateway. */
+  /** True if both --client-cert-auth and the gateway are enabled. */
   readonly refusesGatewayCertificates: boolean;
   readonly isAuthEnabled: () => boolean;
 }
@@ -20,7 +20,7 @@ export interface AccessRules {
 const GATEWAY_PREFIX = "/v3/";
 const OLD_GATEWAY_PREFIX = "/v3beta/";
 
-/** What the rules look at. */
+/** The request properties that the access rules check. */
 export interface Applicant {
   readonly isSecure: boolean;
   /** The Host header. */
@@ -33,14 +33,16 @@ export interface Refusal {
   readonly text: string;
 }
 
-/** The path without the prefix that older releases used. */
+/** Rewrites the legacy `/v3beta/` prefix to `/v3/`. */
 export function currentPath(sentPath: string): string {
   return sentPath.startsWith(OLD_GATEWAY_PREFIX)
     ? GATEWAY_PREFIX + sentPath.slice(OLD_GATEWAY_PREFIX.length)
     : sentPath;
 }
 
-/** Why a request for a path (in its current form) is not let in, or null. */
+/**
+ * Returns why a request is rejected, or null if it is allowed. `path` must come from `currentPath`.
+ */
 export function accessRefusal(
   applicant: Applicant,
   path: string,
@@ -63,7 +65,9 @@ export function accessRefusal(
 const COMMON_NAME_IGNORED =
   "CommonName of client sending a request against gateway will be ignored and not used as expected";
 
-/** Returns false if the access rules reject the request, which then has its response. */
+/**
+ * Applies the access rules. If they reject the request, sends the error response and returns false.
+ */
 export function admit(exchange: HttpExchange, path: string, rules: AccessRules): boolean {
   const { isSecure, tlsCommonName } = exchange;
   const host = exchange.header("host") ?? "";

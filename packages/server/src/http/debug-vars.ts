@@ -1,6 +1,6 @@
 /**
- * GET /debug/vars: the process and Raft in one JSON object. docs/spec/http.md 14. The memory
- * figures have Go's names where Node has an equal, so that readers of those find something.
+ * GET /debug/vars: process and Raft state as one JSON object. docs/spec/http.md 14. Memory
+ * statistics use Go's names if Node has an equivalent, so that existing consumers still find them.
  */
 
 import type { MemoryUsage } from "../metrics/process-metrics.ts";

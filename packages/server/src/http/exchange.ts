@@ -1,61 +1,67 @@
 /**
- * One HTTP request and its answer, whatever carries them: an HTTP/1.1 connection, a stream of an
- * HTTP/2 one, or a WebSocket that stands for a request. Handlers are written against this.
+ * A transport-independent HTTP request and response, carried by an HTTP/1.1 connection, an HTTP/2
+ * stream or a WebSocket. Handlers are written against this interface.
  *
- * An answer is either one `respond`, or `begin`, any number of `write`s, and `end`. What comes
- * after the end, or after the client is gone, does nothing.
+ * A response is either one `respond` call, or `begin`, any number of `write` calls, and `end`.
+ * Calls after the response has finished or the client has disconnected are no-ops.
  */
 
 export interface BodyReader {
-  /** A piece of the body; the bytes may be kept. */
+  /** Receives a chunk of the body, which may be retained. */
   onChunk(chunk: Uint8Array): void;
   /** The body is complete. */
   onEnd(): void;
 }
 
 export interface HttpExchange {
-  /** As sent. */
+  /** The HTTP method, as sent. */
   readonly method: string;
   /** The request target as sent: path and query, rarely a whole URL or `*`. */
   readonly target: string;
-  /** All values of a header (lower case), joined as HTTP joins them. */
+  /** Returns all values of a header, joined according to HTTP rules. `name` must be lowercase. */
   header(name: string): string | undefined;
-  /** Every header, names in lower case, in the order sent, repeats apart. */
+  /** All headers in the order sent, with lowercase names. Repeated headers are separate entries. */
   readonly headers: readonly (readonly [name: string, value: string])[];
   readonly remoteAddress: string;
   /** The connection is encrypted. */
   readonly isSecure: boolean;
   /** Common name of the verified client certificate. */
   readonly tlsCommonName: string | null;
-  /** The body ends only with the connection, so the first value in it is the whole request. */
+  /**
+   * True if the body ends only when the connection closes, so that its first value is the whole
+   * request.
+   */
   readonly isConversation: boolean;
 
-  /** Adds a header to the answer, before it begins. */
+  /** Adds a response header. Must be called before the response starts. */
   setHeader(name: string, value: string): void;
-  /** The whole answer. Content-Length is added unless `isChunked`. */
+  /** Sends a complete response. Adds Content-Length unless `isChunked` is set. */
   respond(status: number, body: string | Uint8Array, options?: { isChunked?: boolean }): void;
-  /** The head of an answer in parts. */
+  /** Starts a streamed response by sending the status and headers. */
   begin(status: number): void;
   /** Whether the status has been sent, so that the response can no longer become an error. */
   readonly hasBegun: boolean;
-  /** False: over the output limit; `onDrain` says when there is room again. */
+  /** Returns false if over the output limit. `onDrain` signals when writing may resume. */
   write(data: string | Uint8Array): boolean;
   onDrain(callback: () => void): void;
   readonly bufferedBytes: number;
-  /** Output that has left; grows as the client takes it, also within one long write. */
+  /** Bytes of output sent. Increases as the client reads, even during one long write. */
   readonly takenBytes: number;
   end(): void;
-  /** Drops the connection, or the stream of it, so that the client sees an unfinished answer. */
+  /** Aborts the connection or stream, so that the client sees an incomplete response. */
   destroy(): void;
   /**
-   * Whether a client that has ended its side of the connection gets the answer still, as one may that
-   * says no more. False at first, since one that is gone looks the same: for answers that come soon.
+   * Whether to send the response after the client half-closes the connection. Defaults to false,
+   * because a half-close looks like a disconnect. Set it for responses that will be ready soon.
    */
   answersHalfClosed: boolean;
-  /** Calls back once if the client goes away before the answer is complete; at once if it has. */
+  /**
+   * Registers a callback that runs once if the client disconnects before the response is complete.
+   * It runs immediately if that has already happened.
+   */
   onGone(callback: () => void): void;
 
-  /** Starts delivering the body; at most once. Without it the body is dropped. */
+  /** Starts delivering the body. Call at most once. If never called, the body is discarded. */
   readBody(reader: BodyReader): void;
   pauseBody(): void;
   resumeBody(): void;

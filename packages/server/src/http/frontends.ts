@@ -50,7 +50,7 @@ export function clientFrontend({ access, health, routes }: ClientFrontendOptions
   };
 }
 
-/** Completes WebSocket handshakes; gives the request that each connection stands for. */
+/** Completes WebSocket handshakes and provides the request that each connection represents. */
 export interface WebSocketAcceptor {
   accept(
     request: IncomingMessage,
@@ -61,8 +61,8 @@ export interface WebSocketAcceptor {
 }
 
 /**
- * The upgrade handler of client listeners: WebSockets below /v3/. A request that the access layer
- * refuses, or for another path, is left to be answered as a plain one.
+ * The upgrade handler of client listeners, for WebSockets under /v3/. Requests for other paths, and
+ * those that the access layer rejects, fall through to plain HTTP handling.
  */
 export function clientUpgrade(
   access: AccessRules,
@@ -107,7 +107,7 @@ export interface PeerFrontendOptions {
   readonly probe: MemberProbe;
 }
 
-/** The handler of peer listeners, for what the peer protocol leaves over. */
+/** The handler of peer listeners, for requests that the peer protocol does not handle. */
 export function peerFrontend(options: PeerFrontendOptions): HttpHandler {
   return (exchange) => {
     const target = targetOf(exchange);
@@ -118,7 +118,7 @@ export function peerFrontend(options: PeerFrontendOptions): HttpHandler {
   };
 }
 
-/** Null when the target is none: the request has been answered. */
+/** Parses the request target. If it is invalid, responds with 400 and returns null. */
 function targetOf(exchange: HttpExchange): RequestPath | null {
   const target = parseTarget(exchange.target);
   if (target === null || (target.path === "*" && exchange.method !== "OPTIONS")) {

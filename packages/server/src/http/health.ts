@@ -1,5 +1,5 @@
 /**
- * /health, /livez and /readyz: what they check, in which order, and how they say it.
+ * The /health, /livez and /readyz endpoints: their checks, check order and response formats.
  * docs/spec/http.md 12 and 13.
  */
 
@@ -15,7 +15,7 @@ export type HealthMetrics = Pick<
 
 interface Check {
   readonly name: string;
-  /** Null when all is well, else what is not. */
+  /** Returns null on success, or the reason for the failure. */
   readonly run: (probe: MemberProbe) => string | null | Promise<string | null>;
 }
 
@@ -60,7 +60,10 @@ export class HealthEndpoints {
     this.#metrics = metrics;
   }
 
-  /** True when the path is one of these endpoints: the answer is given or on its way. */
+  /**
+   * Returns true if `path` is a health endpoint, in which case the response has been sent or is
+   * pending.
+   */
   handle(exchange: HttpExchange, path: string, query: string): boolean {
     if (path === "/health") {
       if (isGet(exchange)) this.#answer(exchange, () => this.#health(exchange, query));
@@ -101,7 +104,7 @@ export class HealthEndpoints {
     return true;
   }
 
-  /** Runs an answer that takes time; what it throws is a bug, told as such. */
+  /** Runs an asynchronous handler. An exception indicates a bug and yields a 500 response. */
   #answer(exchange: HttpExchange, run: () => Promise<void>): void {
     run().catch(() => plainError(exchange, 500, "500 Internal Server Error"));
   }

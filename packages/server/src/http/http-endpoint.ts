@@ -1,10 +1,10 @@
 /**
- * One HTTP/1.1 server without a listener of its own: connections come from whoever accepted and
- * sniffed them. docs/spec/http.md 1, 10 and 11.
+ * An HTTP/1.1 server without a listener. Its owner accepts connections, detects their protocol and
+ * passes them in. docs/spec/http.md 1, 10 and 11.
  *
- * Upgrades: a WebSocket request goes to the upgrade handler; any other upgrade (h2c, say) is
- * ignored, that is, the request is answered over HTTP/1.1 as if it had not asked. An error in a
- * handler answers 500 where it still can, and never ends the process.
+ * WebSocket requests go to the upgrade handler. Any other upgrade, such as h2c, is ignored and the
+ * request is served over HTTP/1.1. An exception in a handler yields a 500 response if that is still
+ * possible, and never crashes the process.
  */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
@@ -25,17 +25,20 @@ import {
 import { NodeExchange } from "./node-exchange.ts";
 import { plainError } from "./plain-answer.ts";
 
-/** Takes a WebSocket handshake over, or gives false to have it answered as a plain request. */
+/** Takes over a WebSocket handshake, or returns false to have it served as a plain request. */
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
 
 export interface HttpEndpointOptions {
   readonly handler: HttpHandler;
   readonly upgrade: UpgradeHandler | null;
-  /** Sees each request first, as Node has it; true: it answers. For bodies that are no text. */
+  /**
+   * Receives each raw Node request first, and returns true if it handles it. Intended for binary
+   * bodies.
+   */
   readonly direct?: (request: IncomingMessage, response: ServerResponse) => boolean;
-  /** A handler threw: a bug, to be logged. */
+  /** Called if a handler throws, which is a bug that should be logged. */
   readonly handlerFailed: (error: unknown) => void;
-  /** IDLE_TIMEOUT_MS unless given. */
+  /** Defaults to IDLE_TIMEOUT_MS. */
   readonly idleTimeoutMs?: number;
 }
 
@@ -44,11 +47,11 @@ export class HttpEndpoint {
   readonly server: Server;
   readonly #options: HttpEndpointOptions;
   readonly #sockets = new Set<Duplex>();
-  /** The last answer that each of them waits for. */
+  /** The last pending response on each socket. */
   readonly #answers = new WeakMap<Duplex, ServerResponse>();
-  /** The request behind that answer. */
+  /** The exchange of each socket's last pending response. */
   readonly #exchanges = new WeakMap<Duplex, HttpExchange>();
-  /** What each WebSocket had received when it became one. */
+  /** Bytes that each WebSocket's socket had read at the time of the upgrade. */
   readonly #webSockets = new WeakMap<Duplex, number>();
   #onEmpty: (() => void) | null = null;
   #isClosing = false;
@@ -58,7 +61,7 @@ export class HttpEndpoint {
     this.server = createServer({
       maxHeaderSize: MAX_HEADER_BYTES,
       headersTimeout: HEADERS_TIMEOUT_MS,
-      // A watch's body may stay open as long as the watch; stalled bodies are the gateway's care.
+      // A watch's body may stay open as long as the watch. The gateway handles stalled bodies.
       requestTimeout: 0,
       keepAliveTimeout: options.idleTimeoutMs ?? IDLE_TIMEOUT_MS,
       noDelay: true,
@@ -101,8 +104,8 @@ export class HttpEndpoint {
   }
 
   /**
-   * From now on every answer is the last one of its connection, and says so: a client that hears of it
-   * only by the end of the connection may have sent the next request already.
+   * Makes every further response the last on its connection, with `Connection: close`. Without that
+   * header, a client may send its next request before it notices the close.
    */
   endConnections(): void {
     this.#isClosing = true;
@@ -113,9 +116,9 @@ export class HttpEndpoint {
   }
 
   /**
-   * Lets requests that are being answered finish, for at most `graceMs`, then cuts them; clients that
-   * neither wait for an answer nor go on are cut before. Resolves when the last connection is gone.
-   * `after` is the timer to use.
+   * Waits up to `graceMs` for in-flight requests, then destroys their connections. Idle or stalled
+   * clients that are not waiting for a response are disconnected earlier. Resolves when the last
+   * connection has closed. `after` is the timer function to use.
    */
   close(
     graceMs: number,
@@ -150,12 +153,15 @@ export class HttpEndpoint {
     });
   }
 
-  /** Bytes in both directions, of connections without a whole request that waits for its answer. */
+  /**
+   * Returns the bytes transferred in both directions for each connection that has no complete
+   * request awaiting a response.
+   */
   #unansweredTraffic(): ReadonlyMap<Duplex, number> {
     const traffic = new Map<Duplex, number>();
     for (const socket of this.#sockets as Set<Socket>) {
       const answer = this.#answers.get(socket);
-      // One without a socket waits behind that of a request which is whole.
+      // A response without a socket is pipelined after the response to a complete request.
       if (answer !== undefined && (answer.req.complete || answer.socket === null)) continue;
       // The first message on a WebSocket is a whole request.
       if (socket.bytesRead > (this.#webSockets.get(socket) ?? Number.POSITIVE_INFINITY)) continue;
@@ -178,12 +184,13 @@ export class HttpEndpoint {
   }
 
   /**
-   * Answers what is no request, as Node does by itself. Node then closes at once, though, which
-   * resets the connection of a client that still sends, and the answer can be lost.
+   * Responds to a malformed request, as Node does by default. Node then closes immediately,
+   * however, which resets the connection if the client is still sending and can lose the response.
    */
   #refuse(error: NodeJS.ErrnoException, socket: Socket): void {
     if (socket.writableEnded && socket.bytesRead < MAX_REFUSED_BYTES) return;
-    // A body can turn out to be broken after its request has begun; its answer may not have.
+    // A body can turn out to be malformed mid-request. An error can be sent only if the response
+    // has not started.
     if (!socket.writable || this.#answers.get(socket)?.headersSent === true) {
       socket.destroy();
       return;
@@ -205,7 +212,7 @@ export class HttpEndpoint {
       socket.destroy();
       return;
     }
-    // Node has let go of the parser: read the request again, without its wish to upgrade.
+    // Node has detached the parser, so parse the request again without its upgrade headers.
     socket.pause();
     socket.unshift(Buffer.concat([withoutUpgrade(request), head]));
     this.server.emit("connection", socket);
@@ -213,7 +220,7 @@ export class HttpEndpoint {
   }
 }
 
-/** The head of the request as it was sent, less the headers that ask for another protocol. */
+/** Rebuilds the request line and headers without the upgrade-related headers. */
 function withoutUpgrade(request: IncomingMessage): Buffer {
   const { rawHeaders } = request;
   let text = `${request.method ?? ""} ${request.url ?? ""} HTTP/${request.httpVersion}\r\n`;

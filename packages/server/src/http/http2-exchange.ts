@@ -1,6 +1,6 @@
 /**
- * A plain request on an HTTP/2 connection as an HttpExchange: how the client router serves those
- * who came by ALPN.
+ * Adapts a plain HTTP/2 request to HttpExchange, so that the client router can serve clients that
+ * negotiated HTTP/2 through ALPN.
  */
 
 import type { HttpCall } from "@kvorum/http2";
@@ -8,14 +8,14 @@ import type { BodyReader, HttpExchange } from "./exchange.ts";
 
 export class Http2Exchange implements HttpExchange {
   readonly isConversation = false;
-  /** The end of a client's side is that of its request alone. */
+  /** In HTTP/2, a half-close only marks the end of the request. */
   answersHalfClosed = true;
   hasBegun = false;
   readonly isSecure: boolean;
   readonly #call: HttpCall;
   readonly #headers: (readonly [string, string])[] = [];
   #writtenBytes = 0;
-  /** Whoever wants to know that the client is gone. */
+  /** Callbacks to run when the client disconnects. */
   readonly #watchers: (() => void)[] = [];
 
   constructor(call: HttpCall) {
@@ -38,7 +38,10 @@ export class Http2Exchange implements HttpExchange {
     return [["host", this.#call.authority], ...this.#call.headers];
   }
 
-  /** Without the port, as over HTTP/1.1: all connections of a client count together. */
+  /**
+   * The address without the port, as with HTTP/1.1, so that a client's connections are accounted
+   * together.
+   */
   get remoteAddress(): string {
     const { address } = this.#call.peer;
     const [, ipv6, host] = /^(?:\[(.*)\]|([^:]*)):\d+$/.exec(address) ?? [];
@@ -46,7 +49,7 @@ export class Http2Exchange implements HttpExchange {
   }
 
   get tlsCommonName(): string | null {
-    // HTTP asks who is named, not whether there is a certificate.
+    // HTTP handlers need only the name, so an empty common name is treated like no certificate.
     return this.#call.peer.tlsCommonName || null;
   }
 
@@ -64,7 +67,7 @@ export class Http2Exchange implements HttpExchange {
 
   setHeader(name: string, value: string): void {
     const key = name.toLowerCase();
-    // HTTP/2 has no headers about the connection.
+    // HTTP/2 forbids connection-specific headers.
     if (this.hasBegun || key === "connection" || key === "transfer-encoding") return;
     this.#headers.push([key, value]);
   }
@@ -98,7 +101,7 @@ export class Http2Exchange implements HttpExchange {
     this.#call.end();
   }
 
-  /** The stream alone: others on the connection are not concerned. */
+  /** Resets only this stream. Other streams on the connection are unaffected. */
   destroy(): void {
     this.#call.reset();
   }

@@ -1,12 +1,12 @@
 /**
- * What is kept of requests that are not complete, within one bound for all. Where there is no room,
- * requests of the client that keeps most give way, so that nobody takes the room of all others.
+ * Enforces one shared limit on the memory held for incomplete requests. Above the limit, requests
+ * of the client that holds the most are evicted, so that no client can starve the others.
  */
 
 export interface IncompleteRequest {
-  /** Whose it is. */
+  /** Identifies the client that sent the request. */
   readonly remoteAddress: string;
-  /** There is no room for it: refuses it. */
+  /** Rejects the request when it is evicted. */
   readonly giveWay: () => void;
 }
 
@@ -26,7 +26,10 @@ export class IncompleteRequests {
     return this.#heldBytes;
   }
 
-  /** Books what is kept of a request now. It, or others, may have to give way before this returns. */
+  /**
+   * Records how many bytes a request currently holds. This may synchronously evict it or other
+   * requests.
+   */
   book(request: IncompleteRequest, bytes: number): void {
     this.#set(request, bytes);
     while (this.#heldBytes > this.#maxBytes) {

@@ -1,18 +1,27 @@
-/** Bounds of the HTTP/1.1 servers. docs/spec/http.md 1 and 11; times are milliseconds. */
+/** Limits of the HTTP/1.1 servers. Times are in milliseconds. docs/spec/http.md 1 and 11. */
 
-/** Header block of one request, in bytes; above: 431. */
+/** Maximum size of a request's headers in bytes. Larger ones get a 431 response. */
 export const MAX_HEADER_BYTES = 1024 * 1024;
-/** From a connection's first byte to the end of a request's headers; above: 408, closed. */
+/**
+ * Time allowed from a connection's first byte to the end of the request headers. On timeout, the
+ * server responds with 408 and closes.
+ */
 export const HEADERS_TIMEOUT_MS = 300_000;
-/** Silence after an answer; then the connection is closed. Go members allow as much to peers. */
+/**
+ * Idle time after a response before the connection is closed. Go members allow their peers the
+ * same.
+ */
 export const IDLE_TIMEOUT_MS = 300_000;
-/** Header fields of one request; further ones are dropped by Node. */
+/** Maximum header fields per request. Node drops any further ones. */
 export const MAX_HEADER_FIELDS = 2000;
-/** Unsent output of one answer above which its producer is asked to wait. */
+/** Backpressure threshold for the unsent output of one response. */
 export const MAX_QUEUED_OUTPUT_BYTES = 512 * 1024;
-/** Time for a client to read its answer on a connection that we have ended. */
+/** Time for a client to read its response after we have closed our side of the connection. */
 export const LINGER_MS = 1000;
-/** What a connection may have sent in all when its head is refused; above: cut at once. */
+/**
+ * A connection whose headers are rejected is destroyed immediately once it has sent this many bytes
+ * in total.
+ */
 export const MAX_REFUSED_BYTES = 4 * 1024 * 1024;
 /** The default limit on a request body that is read whole. */
 export const MAX_BODY_BYTES = 10 << 20;

@@ -1,9 +1,11 @@
-/** What the HTTP endpoints ask a member. The member implements it; nothing here may throw. */
+/**
+ * The member state that the HTTP endpoints query. Implemented by the member. No method may throw.
+ */
 
 export interface MemberProbe {
   /** The server's own version, such as `3.7.1`. */
   readonly serverVersion: string;
-  /** The version that the cluster agreed on, such as `3.7.0`; null before. */
+  /** The agreed cluster version, such as `3.7.0`, or null if not yet decided. */
   clusterVersion(): string | null;
   /** Version of the stored data, such as `3.7.0`; null when it has none. */
   storageVersion(): string | null;
@@ -13,8 +15,8 @@ export interface MemberProbe {
   isLearner(): boolean;
   isAuthEnabled(): boolean;
   /**
-   * Reads one key, keys only, as root. Resolves when it was read; rejects with a RequestError,
-   * after the request timeout at the latest.
+   * Performs a keys-only read of one key as root. Resolves on success, or rejects with a
+   * RequestError no later than the request timeout.
    */
   read(consistency: "serializable" | "linearizable"): Promise<void>;
   raftStatus(): RaftStatus;

@@ -1,4 +1,6 @@
-/** /metrics: the registry's page, gzipped where the client takes that. docs/spec/http.md 14. */
+/**
+ * /metrics: serves the registry's metrics, gzipped if the client accepts it. docs/spec/http.md 14.
+ */
 
 import { gzip } from "node:zlib";
 import {
@@ -61,7 +63,7 @@ export class MetricsEndpoint {
   }
 }
 
-/** True unless gzip is missing from the list or refused with `q=0`. */
+/** Returns true if the Accept-Encoding header lists gzip without `q=0`. */
 function acceptsGzip(header: string | undefined): boolean {
   if (header === undefined) return false;
   return header.split(",").some((part) => {

@@ -1,4 +1,4 @@
-/** A request of Node's HTTP/1.1 server as an HttpExchange. */
+/** Adapts a request from Node's HTTP/1.1 server to HttpExchange. */
 
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
@@ -15,10 +15,10 @@ export class NodeExchange implements HttpExchange {
   #answersHalfClosed = false;
   #isOver = false;
   #isGone = false;
-  /** Whoever wants to know that the client is gone. */
+  /** Callbacks to run when the client disconnects. */
   readonly #watchers: (() => void)[] = [];
 
-  /** @param maxQueuedBytes - unsent output above which write() gives false */
+  /** @param maxQueuedBytes - unsent output above which write() returns false */
   constructor(request: IncomingMessage, response: ServerResponse, maxQueuedBytes: number) {
     this.#request = request;
     this.#response = response;
@@ -30,13 +30,13 @@ export class NodeExchange implements HttpExchange {
       for (const watcher of this.#watchers.splice(0)) watcher();
     };
     response.once("close", ended);
-    // An answer that waits behind another one hears nothing of the end of their connection.
+    // A pipelined response that is still queued gets no close event when the connection closes.
     if (response.socket === null) {
       const { socket } = request;
       socket.setMaxListeners(0).once("close", ended);
       response.once("close", () => socket.off("close", ended));
     }
-    // Go's server names the connection's fate only when it closes, or to an HTTP/1.0 client.
+    // Go's server sends a Connection header only when closing, or to an HTTP/1.0 client.
     const keepsAlive = !/close/i.test(request.headers.connection ?? "");
     if (request.httpVersion === "1.1" && keepsAlive) response.removeHeader("Connection");
   }
@@ -121,7 +121,7 @@ export class NodeExchange implements HttpExchange {
 
   write(data: string | Uint8Array): boolean {
     if (this.#isOver) return true;
-    // Node would go through a text twice: for its length, and to write it.
+    // Given a string, Node would scan it twice: once for its length and once to write it.
     this.#response.write(typeof data === "string" ? Buffer.from(data, "utf8") : data);
     return this.#response.writableLength <= this.#maxQueuedBytes;
   }
@@ -159,10 +159,10 @@ export class NodeExchange implements HttpExchange {
   }
 
   /**
-   * An answer that comes before a long body has come ends the connection. Closing it at once would
-   * make the system reset it, and the client could lose the answer: so our side ends, and what the
-   * client still sends is dropped, up to a bound. Beyond it the client is left waiting for a moment, in
-   * which it can read.
+   * Closes the connection if the response is sent before a long body has arrived. An immediate
+   * close would make the OS reset the connection, and the client could lose the response. Instead,
+   * we half-close and discard further input up to a limit. Beyond that limit, reading pauses
+   * briefly to give the client time to read the response.
    */
   #closeAfterUnreadBody(): void {
     const request = this.#request;
@@ -186,10 +186,10 @@ export class NodeExchange implements HttpExchange {
   }
 }
 
-/** A body of up to this size is read to its end, so that the connection stays of use. */
+/** A body of up to this size is drained so that the connection can be reused. */
 const MAX_DRAINED_BYTES = 256 * 1024;
 
-/** Asks no class, for which `node:tls` would have to be loaded. */
+/** Checks for a TLS socket without `instanceof`, which would require loading `node:tls`. */
 export function isSecured(socket: Socket): socket is TLSSocket {
   return (socket as Partial<TLSSocket>).encrypted === true;
 }
@@ -198,7 +198,7 @@ export function peerCommonName(request: IncomingMessage): string | null {
   const { socket } = request;
   if (!isSecured(socket) || !socket.authorized) return null;
   const names: unknown = socket.getPeerCertificate().subject?.CN;
-  // The last one counts, as in Go.
+  // If there are several common names, use the last, as Go does.
   const name: unknown = Array.isArray(names) ? names.at(-1) : names;
   return typeof name === "string" && name !== "" ? name : null;
 }

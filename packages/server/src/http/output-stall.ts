@@ -1,4 +1,6 @@
-/** Ends clients that take nothing of an answer which waits for them. Slow but steady readers are left alone. */
+/**
+ * Disconnects clients that stop reading a pending response. Slow but steady readers are unaffected.
+ */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import type { HttpExchange } from "./exchange.ts";
@@ -17,21 +19,22 @@ export class OutputStall {
     this.#options = options;
   }
 
-  /** Output waits: the client must take some of it in time. */
+  /** Starts the stall timer. The client must read some of the pending output before it expires. */
   watch(): void {
     if (this.#timer !== null) return;
     const { exchange, timers, limitMs } = this.#options;
     const { takenBytes } = exchange;
     this.#timer = timers.after(limitMs, () => {
       this.#timer = null;
-      // Nothing waits any more: the answer is out, and the connection may serve another by now.
+      // The response has been fully sent, and the connection may already be serving another
+      // request.
       if (exchange.bufferedBytes === 0) return;
       if (exchange.takenBytes > takenBytes) this.watch();
       else exchange.destroy();
     });
   }
 
-  /** There is room again, or nobody to wait for. */
+  /** Stops the stall timer after the output has drained or the client has disconnected. */
   stop(): void {
     this.#timer?.cancel();
     this.#timer = null;

@@ -1,15 +1,15 @@
-/** Answers in the forms that Go's HTTP library gives them: plain-text errors, redirects. */
+/** Plain-text errors and redirects in the format of Go's HTTP library. */
 
 import type { HttpExchange } from "./exchange.ts";
 
-/** A plain-text error with its newline, and no guessing of its type. */
+/** Sends a newline-terminated plain-text error with content sniffing disabled. */
 export function plainError(exchange: HttpExchange, status: number, text: string): void {
   exchange.setHeader("Content-Type", "text/plain; charset=utf-8");
   exchange.setHeader("X-Content-Type-Options", "nosniff");
   exchange.respond(status, `${text}\n`);
 }
 
-/** For a request that HTTP itself has no sense for: the connection is not used again. */
+/** Responds with 400 to a request that is not valid HTTP, and closes the connection. */
 export function badRequest(exchange: HttpExchange): void {
   exchange.setHeader("Content-Type", "text/plain; charset=utf-8");
   exchange.setHeader("Connection", "close");
@@ -20,7 +20,7 @@ export function notFound(exchange: HttpExchange): void {
   plainError(exchange, 404, "404 page not found");
 }
 
-/** True when the method is GET; otherwise the request is answered with 405. */
+/** Returns true if the method is GET. Otherwise responds with 405. */
 export function isGet(exchange: HttpExchange): boolean {
   if (exchange.method === "GET") return true;
   exchange.setHeader("Allow", "GET");
@@ -29,11 +29,11 @@ export function isGet(exchange: HttpExchange): boolean {
 }
 
 /**
- * To another path of this server; the query goes along. 301 as etcd's, but 307 where there may be a
- * body: clients follow a 301 with a GET.
+ * Redirects to another path on this server, preserving the query. Uses 301 like etcd, but 307 for
+ * methods that may have a body, because clients follow a 301 with a GET.
  */
 export function redirect(exchange: HttpExchange, path: string, query: string): void {
-  // In a path they are data; as they are, they would end it.
+  // "?" and "#" are data here. Unescaped, they would terminate the path.
   const escaped = encodeURI(path).replaceAll("?", "%3F").replaceAll("#", "%23");
   const location = escaped + (query === "" ? "" : `?${query}`);
   exchange.setHeader("Location", location);

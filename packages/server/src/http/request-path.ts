@@ -1,26 +1,27 @@
 /** The path and query of a request target, decoded and cleaned as Go's router does it. */
 
 export interface RequestPath {
-  /** Decoded; begins with a slash, or is `*`. */
+  /** The decoded path. Starts with a slash or is `*`. */
   readonly path: string;
-  /** Behind the question mark, as sent. */
+  /** The part after the question mark, as sent. */
   readonly query: string;
 }
 
-/** Null for a target that is none. */
+/** Parses a request target. Returns null if it is invalid. */
 export function parseTarget(target: string): RequestPath | null {
   const parts = splitTarget(target);
   if (parts === null) return null;
   const { rawPath, query } = parts;
   if (!rawPath.includes("%")) return { path: rawPath, query };
   if (/%(?![0-9a-fA-F]{2})/.test(rawPath)) return null;
-  // Bytes that are no UTF-8 match no route; any text for them will do.
+  // Invalid UTF-8 matches no route, so lossy decoding is fine.
   return { path: Buffer.from(unescapePath(rawPath), "latin1").toString("utf8"), query };
 }
 
 /**
- * The same path as bytes, one char each, for those who take names that are no UTF-8.
- * @param target - one that `parseTarget` takes.
+ * Returns the decoded path as bytes, one per character, for callers that accept names that are not
+ * UTF-8.
+ * @param target - a target that `parseTarget` accepts.
  */
 export function pathBytesOf(target: string): string {
   const rawPath = splitTarget(target)?.rawPath ?? "";
@@ -43,14 +44,14 @@ function splitTarget(target: string): { readonly rawPath: string; readonly query
   return { rawPath: rest.slice(0, mark), query: rest.slice(mark + 1) };
 }
 
-/** Escapes that are checked already become their bytes, one char each. */
+/** Decodes already validated percent escapes to bytes, one per character. */
 function unescapePath(text: string): string {
   return text.replaceAll(/%([0-9a-fA-F]{2})/g, (_all, digits: string) =>
     String.fromCharCode(Number.parseInt(digits, 16)),
   );
 }
 
-/** The path without empty, `.` and `..` segments; a slash at the end stays. */
+/** Resolves empty, `.` and `..` segments. A trailing slash is preserved. */
 export function cleanPath(path: string): string {
   const segments: string[] = [];
   for (const segment of path.split("/")) {

@@ -1,12 +1,12 @@
 /**
- * A TCP (or Unix) listener that serves several protocols on one port: plain or under TLS or both,
- * HTTP/2 (gRPC) and HTTP/1.x (gateway, health, metrics). The first bytes of a connection decide;
- * under TLS, what ALPN agreed on, and the first bytes of a client without ALPN. What is nothing of
- * that is dropped without an answer. docs/spec/http.md 1; docs/spec/peer-protocol.md 11.
+ * A TCP or Unix socket listener that multiplexes protocols on one port: plaintext, TLS or both, and
+ * HTTP/2 (gRPC) and HTTP/1.x (gateway, health, metrics). The protocol is detected from the
+ * connection's first bytes, or under TLS from ALPN if the client uses it. Other connections are
+ * dropped without a response. docs/spec/http.md 1; docs/spec/peer-protocol.md 11.
  *
- * Every socket has an error handler from accept on. A connection that sends nothing recognisable
- * within the sniff timeout is closed. Connections that arrive before the member is ready wait
- * unread (`held-connections.ts`).
+ * Every socket gets an error handler when it is accepted. A connection that sends nothing
+ * recognizable within the sniff timeout is closed. Connections that arrive before the member is
+ * ready are held unread (`held-connections.ts`).
  */
 
 import type { Server as HttpServer } from "node:http";
@@ -21,23 +21,23 @@ import { TlsTerminator } from "../tls/terminator.ts";
 import { HeldConnections } from "./held-connections.ts";
 import { removeStaleSocket } from "./stale-socket.ts";
 
-/** Time to the first recognisable bytes of a connection, in milliseconds. */
+/** Timeout for detecting a connection's protocol, in milliseconds. */
 const SNIFF_TIMEOUT_MS = 10_000;
 
 /**
- * Silence after which the system asks whether a client is still there, in milliseconds, as in etcd:
- * one that vanished without a word would keep its watchers.
+ * Idle time before TCP keepalive probes start, in milliseconds, as in etcd. Without them, a client
+ * that vanished without closing its connection would keep its watchers.
  */
 const KEEP_ALIVE_MS = 30_000;
 
-/** The least time that a connection's first request is charged to the scheduler's budget. */
+/** The minimum time charged to the scheduler's budget for a connection's first request. */
 const MIN_FIRST_REQUEST_COST_MS = 0.25;
 
 /** The first byte of every TLS connection: a handshake record. */
 const TLS_HANDSHAKE_RECORD = 0x16;
 
 export interface ListenAddress {
-  /** As it was configured, for logs. */
+  /** The URL as configured, for logging. */
   readonly url: string;
   readonly host: string;
   readonly port: number;
@@ -47,22 +47,22 @@ export interface ListenAddress {
 
 export interface ClientListenerOptions {
   readonly address: ListenAddress;
-  /** Connections beyond this are closed at accept. */
+  /** Connections above this limit are closed when accepted. */
   readonly maxConnections: number;
-  /** For connections under TLS; null (the default) where there are none. */
+  /** The TLS configuration, or null (the default) to serve no TLS. */
   readonly tls?: ServerSide | null;
-  /** Whether connections without TLS are served; by default, where there is no TLS. */
+  /** Whether to serve plaintext connections. Defaults to true only if `tls` is not set. */
   readonly servesPlain?: boolean;
-  /** Other processes of the same user may listen on the port too. */
+  /** Whether other processes of the same user may also listen on the port. */
   readonly isPortShared?: boolean;
-  /** Where connections wait until they are served, if others wait there too. */
+  /** A queue, shared with other listeners, for connections that arrive before `serve`. */
   readonly held?: HeldConnections;
-  /** The machine's unless given. */
+  /** Defaults to the system timers. */
   readonly timers?: Timers;
   readonly clock?: Clock;
 }
 
-/** Who takes a connection once its protocol is known. */
+/** The servers that take over a connection once its protocol is known. */
 export interface ProtocolServers {
   /** Null on a listener that serves HTTP only. */
   readonly http2: Pick<Http2Server, "accept"> | null;
@@ -82,7 +82,7 @@ export class ClientListener {
   readonly #firstRequests: ConnectionStarts;
   readonly #server: net.Server;
   readonly #undecided = new Set<net.Socket>();
-  /** Of connections that were accepted before the member was ready. */
+  /** Connections accepted before the member was ready. */
   readonly #held: HeldConnections;
 
   constructor(options: ClientListenerOptions) {
@@ -106,17 +106,20 @@ export class ClientListener {
     this.#server.maxConnections = options.maxConnections;
   }
 
-  /** Connections under TLS are served. */
+  /** Whether TLS connections are served. */
   get isSecure(): boolean {
     return this.#tls !== null;
   }
 
-  /** Connections without TLS are served. */
+  /** Whether plaintext connections are served. */
   get isPlain(): boolean {
     return this.#servesPlain;
   }
 
-  /** Resolves when the port is bound. @throws the system's error, such as EADDRINUSE. */
+  /**
+   * Resolves when the port is bound.
+   * @throws the system error, such as EADDRINUSE.
+   */
   async listen(): Promise<void> {
     const { host, port, path } = this.address;
     if (path !== null) await removeStaleSocket(path);
@@ -125,7 +128,7 @@ export class ClientListener {
       this.#server.once("listening", () => {
         this.#server.off("error", reject);
         this.#server.on("error", () => {
-          // An accept that fails (out of handles) concerns that connection only.
+          // A failed accept (out of file descriptors) affects only that connection.
         });
         resolve();
       });
@@ -137,7 +140,10 @@ export class ClientListener {
     });
   }
 
-  /** From now on connections are served, the ones that came since `listen` over some turns. */
+  /**
+   * Starts serving. Connections held since `listen` are released over several event-loop
+   * iterations.
+   */
   serve(servers: ProtocolServers): void {
     this.#servers = servers;
     if (this.#tls !== null) {
@@ -153,20 +159,20 @@ export class ClientListener {
     this.#held.release(this, (socket) => this.#take(socket));
   }
 
-  /** The bound address, for a port that the system chose. */
+  /** The bound port. Useful if the OS chose it. */
   get port(): number {
     const address = this.#server.address();
     return address !== null && typeof address === "object" ? address.port : 0;
   }
 
-  /** Stops accepting; connections that were handed on are their servers' business. */
+  /** Stops accepting. Connections already handed off are left to their protocol servers. */
   close(): Promise<void> {
     for (const socket of this.#undecided) socket.destroy();
     this.#held.drop(this);
     this.#terminator?.close();
     return new Promise((resolve) => {
       this.#server.close(() => resolve());
-      // Node waits for every connection; ours belong to the protocol servers by now.
+      // Node's callback waits for all connections to close, but the protocol servers own them now.
       resolve();
     });
   }
@@ -185,7 +191,7 @@ export class ClientListener {
     else this.#sniff(socket, terminator);
   }
 
-  /** A connection after its handshake. */
+  /** Dispatches a connection after its TLS handshake. */
   #takeSecure(socket: TLSSocket): void {
     const { http, http2 } = this.#servers!;
     if (http2 !== null && (http === null || socket.alpnProtocol === "h2")) {
@@ -197,7 +203,7 @@ export class ClientListener {
     }
   }
 
-  /** @param terminator - for TLS that begins now; null where that cannot be */
+  /** @param terminator - handles a TLS handshake that starts here, or null if none is allowed */
   #sniff(socket: net.Socket, terminator: TlsTerminator | null): void {
     const { http, http2 } = this.#servers!;
     this.#undecided.add(socket);
@@ -223,7 +229,8 @@ export class ClientListener {
       timer.cancel();
       socket.off("data", onData);
       socket.pause();
-      // At once: a socket with nothing in its buffer ends with its client's side, though nobody reads.
+      // Unshift immediately. A socket with an empty buffer ends when the client half-closes, even
+      // without a reader.
       socket.unshift(seen);
       this.#firstRequests.run(() => {
         done();
@@ -244,5 +251,5 @@ export class ClientListener {
 }
 
 function ignoreError(): void {
-  // The close event that follows says all that matters.
+  // The close event that follows is sufficient.
 }

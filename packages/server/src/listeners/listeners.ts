@@ -1,6 +1,6 @@
 /**
- * The listeners of a member, one for each address of the listen flags. The same address may be
- * listed with a plain and with a secure URL: one listener then serves both. docs/spec/http.md 1.
+ * A member's listeners, one per address in the listen flags. If an address is listed with both a
+ * plaintext and a TLS URL, one listener serves both. docs/spec/http.md 1.
  */
 
 import { Scheduler } from "@kvorum/base";
@@ -17,7 +17,10 @@ import {
 import { HeldConnections } from "./held-connections.ts";
 
 const MAX_PORT = 65_535;
-/** Connections that may wait until the member serves; fewer where descriptors are short. */
+/**
+ * Maximum number of connections held until the member serves. The limit is lower if file
+ * descriptors are scarce.
+ */
 const MAX_HELD = 1024;
 
 export interface Listeners {
@@ -26,11 +29,16 @@ export interface Listeners {
   readonly clientHttp: readonly ClientListener[];
   readonly metrics: readonly ClientListener[];
   readonly all: readonly ClientListener[];
-  /** Of each of --listen-client-urls in their order, once bound; 0 for a Unix socket. */
+  /**
+   * Returns the bound port of each --listen-client-urls entry, in order, with 0 for a Unix socket.
+   */
   clientPorts(): readonly number[];
 }
 
-/** Binds nothing yet. @throws Error for a port that is none */
+/**
+ * Creates the listeners without binding them.
+ * @throws Error for an invalid port
+ */
 export function createListeners(
   config: ServerConfig,
   tls: Pick<MemberTls, "client" | "peer">,
@@ -69,7 +77,7 @@ function listenersOf(
 ): OfUrls {
   const groups = new Map<string, ServerUrl[]>();
   for (const [index, url] of urls.entries()) {
-    // The system chooses another port for each URL that leaves it the choice.
+    // The OS assigns a different port to each URL with port 0.
     const address = url.port === "0" ? String(index) : (unixSocketPath(url) ?? url.host);
     const group = groups.get(address);
     if (group === undefined) groups.set(address, [url]);
@@ -89,7 +97,7 @@ function listenersOf(
   return { listeners, ofEach: urls.map((url) => byUrl.get(url)!) };
 }
 
-/** Go binds `localhost` to the IPv4 loopback address; so do we. */
+/** As in Go, `localhost` binds to the IPv4 loopback address. */
 function toAddress(url: ServerUrl): ListenAddress {
   const path = unixSocketPath(url);
   const port = Number(url.port);

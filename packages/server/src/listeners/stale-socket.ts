@@ -1,12 +1,13 @@
 /**
- * The file of a Unix socket whose process was killed stays behind, and nobody could listen there again.
- * etcd removes whatever has the name; here a socket that somebody listens on, and any other file, stays.
+ * A killed process leaves its Unix socket file behind, which prevents listening on that path again.
+ * etcd removes any file at the path. This module keeps sockets that have a listener, and files that
+ * are not sockets.
  */
 
 import { lstatSync, rmSync } from "node:fs";
 import { connect } from "node:net";
 
-/** Resolves when the file is gone, or turns out to be in use. */
+/** Resolves when the socket file has been removed or is found to be in use. */
 export async function removeStaleSocket(path: string): Promise<void> {
   if (lstatSync(path, { throwIfNoEntry: false })?.isSocket() !== true) return;
   const code = await new Promise<string | undefined>((resolve) => {

@@ -1,8 +1,7 @@
 /**
- * A member as its gRPC services see it: the replica of `@kvorum/member`, and around it what a call
- * needs besides: who calls, the header of an answer, metrics of requests. It is the `Member` that
- * programs of the first release embed, which is why the parts of the replica answer here under
- * their old names.
+ * The member as seen by its gRPC services. Wraps the replica from `@kvorum/member` and adds caller
+ * identification, response headers and request metrics. Applications written for the first release
+ * embed this class as `Member`, so it exposes the replica's parts under their old names.
  */
 
 import type { UnaryCall } from "@kvorum/http2";
@@ -35,7 +34,7 @@ export interface MemberSettings extends ReplicaSettings {
   readonly maxTxnOps: number;
   /** The store is on the heap, so every write needs heap admission. Off by default. */
   readonly isInMemory?: boolean;
-  /** The common name of a verified client certificate is a user. Off by default. */
+  /** Treats the common name of a verified client certificate as a user name. Off by default. */
   readonly trustsClientCertificates?: boolean;
 }
 
@@ -43,7 +42,7 @@ export interface MemberWorld extends ReplicaWorld {
   readonly metrics: ServerMetrics;
   /** Unlimited by default. */
   readonly heap?: Heap;
-  /** Unless --auth-token=simple; absent: tokens of the log. */
+  /** Set unless --auth-token=simple. If absent, tokens come from the log. */
   readonly tokens?: TokenAuthority | null;
   /** Lets interceptors observe the proposal of a call. */
   readonly wrapWaiter?: WrapWaiter | undefined;
@@ -73,7 +72,7 @@ export class GrpcMember implements ServedMember {
   readonly #clock: MemberWorld["clock"];
   readonly #wrapWaiter: WrapWaiter | null;
 
-  /** As `Member.open` of `@kvorum/member`. */
+  /** See `Member.open` in `@kvorum/member`. */
   static async open(
     settings: MemberSettings,
     directories: MemberDirectories,

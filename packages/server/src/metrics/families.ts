@@ -1,9 +1,9 @@
 /**
- * Every metric family of a member, in one table: name, type, meaning, labels, buckets. Names,
- * types, labels and bounds are etcd's and part of its contract with dashboards and alerts, the
- * odd ones (`..._total` that are gauges, capital labels) included. docs/spec/metrics.md 2 to 8.
+ * The table of a member's metric families: name, type, help text, labels and buckets. Names, types,
+ * labels and bucket bounds match etcd's because dashboards and alerts depend on them. That includes
+ * oddities such as `..._total` gauges and capitalized labels. docs/spec/metrics.md 2 to 8.
  *
- * gRPC families are in grpc-metrics.ts, those of the process in process-metrics.ts.
+ * gRPC families are in grpc-metrics.ts, and process families in process-metrics.ts.
  */
 
 import {
@@ -16,7 +16,7 @@ import {
   type MetricTable,
 } from "@kvorum/telemetry";
 
-/** `count` bounds: `start`, then each `factor` times the one before. */
+/** Returns `count` bucket bounds, starting at `start` and growing by `factor`. */
 function exponential(start: number, factor: number, count: number): readonly number[] {
   const bounds: number[] = [];
   for (let i = 0, bound = start; i < count; i++, bound *= factor) bounds.push(bound);

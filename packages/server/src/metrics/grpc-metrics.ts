@@ -1,9 +1,9 @@
 /**
- * The grpc_server_* families: one record of plain counters for each method, found once and kept
- * by whoever runs the calls. docs/spec/metrics.md 9.
+ * The grpc_server_* metric families. Each method has one record of plain counters, which the code
+ * that runs the calls looks up once and keeps. docs/spec/metrics.md 9.
  *
- * A call counts as started when its handler is about to run, and as handled exactly once, when it
- * ends; calls to unknown methods count nowhere. Calls through the JSON gateway count as well.
+ * A call is counted as started just before its handler runs, and as handled exactly once, when it
+ * finishes. Calls to unknown methods are not counted. Calls through the JSON gateway are.
  */
 
 import {
@@ -28,15 +28,15 @@ export class GrpcMethodMetrics {
   readonly type: GrpcCallType;
   /** Rendered labels of the method: name, service, type. */
   readonly labels: string;
-  /** Labels in front of these, with the code before them. */
+  /** The service name, from which the grpc_service label is rendered. */
   readonly service: string;
   readonly method: string;
-  /** True: shown from the start; false: shown from the first call on. */
+  /** Whether the series are exported from startup rather than from the first call. */
   readonly preset: boolean;
   started = 0;
   messagesReceived = 0;
   messagesSent = 0;
-  /** By status code. */
+  /** Counts of finished calls, indexed by status code. */
   readonly handled: Float64Array = new Float64Array(codeNames.length);
   /** Null unless metrics are extensive. */
   readonly handlingSeconds: Histogram | null;
@@ -60,7 +60,9 @@ export class GrpcMethodMetrics {
     this.handlingSeconds = options.extensive ? new Histogram(HANDLING_BOUNDS) : null;
   }
 
-  /** The end of a call, once. A status outside the table counts as Unknown. */
+  /**
+   * Records a finished call. Call it once per call. An out-of-range status is counted as Unknown.
+   */
   finish(status: number, durationMs: number): void {
     const known = status >= 0 && status < this.handled.length ? status : GrpcStatus.Unknown;
     this.handled[known]!++;
@@ -77,7 +79,7 @@ const healthMethods: readonly (readonly [path: string, type: GrpcCallType])[] = 
 export class GrpcMetrics {
   readonly #methods = new Map<string, GrpcMethodMetrics>();
 
-  /** @param options.extensive - --metrics=extensive: latency histograms as well. */
+  /** @param options.extensive - also record latency histograms (--metrics=extensive). */
   constructor(registry: MetricsRegistry, options: { readonly extensive: boolean }) {
     const { extensive } = options;
     for (const { path, clientStreaming, serverStreaming } of etcdserverpb.methods) {
@@ -91,12 +93,15 @@ export class GrpcMetrics {
     this.#register(registry, extensive);
   }
 
-  /** The counters of a method, or undefined for a path that no service has. */
+  /** Returns a method's counters, or undefined for an unknown path. */
   forPath(path: string): GrpcMethodMetrics | undefined {
     return this.#methods.get(path);
   }
 
-  /** A call's duration, where the counters are kept elsewhere; only extensive metrics take it. */
+  /**
+   * Records the duration of a call that is counted elsewhere. Does nothing unless metrics are
+   * extensive.
+   */
   observe(path: string, durationMs: number): void {
     this.#methods.get(path)?.handlingSeconds?.observe(durationMs / 1000);
   }
@@ -106,7 +111,7 @@ export class GrpcMetrics {
   }
 
   #register(registry: MetricsRegistry, extensive: boolean): void {
-    // Series are ordered by method, then service: the first labels that differ, taken by name.
+    // Sort series by method, then service, which is the alphabetical order of the label names.
     const methods = [...this.#methods.values()].sort((a, b) =>
       a.method === b.method ? (a.service < b.service ? -1 : 1) : a.method < b.method ? -1 : 1,
     );

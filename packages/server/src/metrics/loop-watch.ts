@@ -1,7 +1,7 @@
 /**
- * Finds holds of the event loop that nobody noted: a timer that fires late tells that the loop was
- * held, and the kernel how much of that this thread waited for a processor. Garbage collections are
- * noted as they come.
+ * Detects event-loop stalls that no other code recorded. A late timer reveals the stall, and the
+ * kernel reports how much of it this thread spent waiting for a CPU. Garbage collections are
+ * recorded as they are reported.
  */
 
 import { PerformanceObserver } from "node:perf_hooks";
@@ -9,7 +9,10 @@ import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { LoopHolds } from "@kvorum/telemetry";
 import type { ProcessFiles } from "./process-metrics.ts";
 
-/** Short enough to tell one hold from the next, long enough to cost an idle member nothing. */
+/**
+ * Short enough to distinguish consecutive stalls, and long enough to be negligible on an idle
+ * member.
+ */
 const INTERVAL_MS = 100;
 
 export interface LoopWatchPorts {
@@ -18,7 +21,7 @@ export interface LoopWatchPorts {
   readonly files: ProcessFiles;
 }
 
-/** @returns what ends the watch */
+/** @returns a function that stops monitoring */
 export function watchLoop(holds: LoopHolds, ports: LoopWatchPorts): () => void {
   const { clock, timers, files } = ports;
   const collections = new PerformanceObserver((list) => {
@@ -33,7 +36,7 @@ export function watchLoop(holds: LoopHolds, ports: LoopWatchPorts): () => void {
     const dueMs = clock.monotonicMs() + INTERVAL_MS;
     timer = timers.after(INTERVAL_MS, () => {
       const lateMs = clock.monotonicMs() - dueMs;
-      // A collection is reported at the end of the turn.
+      // A garbage collection is reported at the end of the event-loop iteration.
       timer = timers.soon(() => {
         const waitedNowMs = processorWaitMs(files);
         const unknownMs = lateMs - (holds.notedMs - notedMs);
@@ -53,7 +56,10 @@ export function watchLoop(holds: LoopHolds, ports: LoopWatchPorts): () => void {
   };
 }
 
-/** For how long the main thread was ready to run and did not; 0 where the kernel does not say. */
+/**
+ * Returns the total time that the main thread was runnable but not running, or 0 if the kernel does
+ * not report it.
+ */
 function processorWaitMs(files: ProcessFiles): number {
   try {
     return Number(files.read("/proc/self/schedstat").split(" ")[1]) / 1e6 || 0;

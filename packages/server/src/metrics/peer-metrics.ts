@@ -1,14 +1,14 @@
-/** What the transport to the other members tells, as `etcd_network_*`. docs/spec/metrics.md 5. */
+/** Exports peer transport events as `etcd_network_*` metrics. docs/spec/metrics.md 5. */
 
 import type { PeerObserver } from "@kvorum/peer";
 import { memberIdText } from "@kvorum/store";
 import type { Labelled } from "@kvorum/telemetry";
 import type { ServerMetrics } from "./families.ts";
 
-/** @param localId - the label that names this member. */
+/** @param localId - this member's ID, used as a label. */
 export function peerMetrics(metrics: ServerMetrics, localId: bigint): PeerObserver {
   const local = memberIdText(localId);
-  // Told for each turn and peer.
+  // These are updated for each peer on every event-loop iteration.
   const sentBytesTo = ofMember(metrics.peerSentBytes);
   const receivedBytesFrom = ofMember(metrics.peerReceivedBytes);
   return {
@@ -44,7 +44,7 @@ export function peerMetrics(metrics: ServerMetrics, localId: bigint): PeerObserv
   };
 }
 
-/** Finds a member's instrument by its id, without making its text again. */
+/** Returns a cached lookup of a member's instrument, which avoids formatting its ID each time. */
 function ofMember<T>(family: Labelled<T>): (id: bigint) => T {
   const instruments = new Map<bigint, T>();
   return (id) => {

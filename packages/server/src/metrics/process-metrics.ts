@@ -1,8 +1,8 @@
 /**
- * What the operating system and the runtime say about this process, read when somebody scrapes.
- * docs/spec/metrics.md 10. Of Go's own families nothing is imitated; a few of Node's stand instead.
+ * Process metrics from the OS and the runtime, read at scrape time. docs/spec/metrics.md 10. Go's
+ * runtime families are not emulated. A few Node.js families replace them.
  *
- * The files are Linux's; elsewhere, or where one cannot be read, its metrics are left out.
+ * The source files are Linux-specific. If a file is missing or unreadable, its metrics are omitted.
  */
 
 import { readdirSync, readFileSync } from "node:fs";
@@ -10,16 +10,16 @@ import { getHeapStatistics } from "node:v8";
 import type { MetricsRegistry, MetricType } from "@kvorum/telemetry";
 import { Gauge } from "@kvorum/telemetry";
 
-/** Jiffies a second, as every Linux that Node runs on has it in /proc. */
+/** Jiffies per second in /proc, the same on every Linux that Node.js supports. */
 const TICKS_PER_SECOND = 100;
-/** What Go prints for a limit that is none: 2^64. */
+/** The value that Go prints for an unlimited resource: 2^64. */
 const UNLIMITED = 2 ** 64;
 
-/** The parts of the system that are read; tests give their own. */
+/** Access to the system's process files. Tests supply a fake. */
 export interface ProcessFiles {
-  /** The text of a file; throws when it cannot be read. */
+  /** Returns a file's contents. Throws if it cannot be read. */
   readonly read: (path: string) => string;
-  /** The number of entries of a directory; throws when it cannot be read. */
+  /** Returns the number of entries in a directory. Throws if it cannot be read. */
   readonly count: (path: string) => number;
 }
 
@@ -43,7 +43,7 @@ export interface ProcessFacts {
 const LIMITS_PATH = "/proc/self/limits";
 const OPEN_FILES = "Max open files";
 
-/** Each fact that could be read; NaN for the others. */
+/** Reads the process statistics. Unavailable values are NaN. */
 export function readProcessFacts(files: ProcessFiles): ProcessFacts {
   const attempt = <T>(read: () => T, otherwise: T): T => {
     try {
@@ -52,7 +52,7 @@ export function readProcessFacts(files: ProcessFiles): ProcessFacts {
       return otherwise;
     }
   };
-  // The process name, in parentheses, may hold blanks: fields are counted behind it.
+  // The parenthesized process name may contain spaces, so fields are counted after it.
   const stat = attempt(() => files.read("/proc/self/stat"), "");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   const numberAt = (position: number): number => Number(fields[position] ?? Number.NaN);
@@ -68,7 +68,7 @@ export function readProcessFacts(files: ProcessFiles): ProcessFacts {
     startTimeSeconds: bootSeconds + numberAt(19) / TICKS_PER_SECOND,
     virtualBytes: numberAt(20),
     residentBytes: Number(/^VmRSS:\s+(\d+) kB/m.exec(status)?.[1] ?? Number.NaN) * 1024,
-    // The directory's own descriptor, open while it is counted, is not one of ours.
+    // Exclude the descriptor that is opened to list the directory.
     openFiles: attempt(() => files.count("/proc/self/fd") - 1, Number.NaN),
     maxFiles: limitOf(limits, OPEN_FILES),
     maxVirtualBytes: limitOf(limits, "Max address space"),
@@ -77,7 +77,7 @@ export function readProcessFacts(files: ProcessFiles): ProcessFacts {
   };
 }
 
-/** How many files this process may have open; NaN where nobody says. */
+/** Returns the process's open file limit, or NaN if it is unknown. */
 export function readOpenFilesLimit(files: ProcessFiles): number {
   try {
     return limitOf(files.read(LIMITS_PATH), OPEN_FILES);

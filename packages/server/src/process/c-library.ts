@@ -1,4 +1,7 @@
-/** Calls of the C library that Node has no way to: locked memory, time slices, shared ports. */
+/**
+ * C library calls that Node.js does not expose: memory locking, scheduler time slices and shared
+ * ports.
+ */
 
 import { readFileSync } from "node:fs";
 import { isIP, isIPv6 } from "node:net";
@@ -7,7 +10,7 @@ import { type Koffi, loadKoffi } from "@kvorum/telemetry";
 
 type Call = (...values: readonly unknown[]) => number;
 
-/** A call of the C library failed, or the system has none that we know. */
+/** A C library call failed, or the platform's C library is not supported. */
 export class SystemCallError extends Error {
   override readonly name = "SystemCallError";
 }
@@ -16,7 +19,10 @@ class Library {
   readonly #koffi: Koffi;
   readonly #library: ReturnType<Koffi["load"]>;
 
-  /** @param what - for the refusal where the numbers below do not hold. */
+  /**
+   * @param what - names the operation in the error for platforms on which the constants below are
+   *   not valid.
+   */
   constructor(what: string) {
     if (process.platform !== "linux") {
       throw new SystemCallError(`${what}: not supported on ${process.platform}`);
@@ -37,13 +43,13 @@ class Library {
   }
 }
 
-/** MLOCK_ONFAULT: pages stay once they are used; what is merely reserved takes nothing. */
+/** Locks pages as they are faulted in, so address space that is only reserved uses no memory. */
 const MLOCK_ONFAULT = 1;
 
 /**
- * Keeps the pages of a mapped file in memory, those that are used later too.
- * @param path - as the system knows it, without symbolic links
- * @throws SystemCallError, for a limit (ulimit -l) for one
+ * Locks the pages of a memory-mapped file, including those that are accessed later.
+ * @param path - the canonical path, without symbolic links
+ * @throws SystemCallError, for example if the limit (ulimit -l) is exceeded
  */
 export function lockMappedFile(path: string): void {
   const library = new Library("mlock");
@@ -71,18 +77,20 @@ function readMappings(): string {
   }
 }
 
-/** Numbers of sched_setattr and sched_getattr, for which glibc has functions since 2.41 only. */
+/** System call numbers of sched_setattr and sched_getattr, which glibc wraps only since 2.41. */
 const SCHEDULER_CALLS: { readonly [architecture: string]: { set: number; get: number } } = {
   x64: { set: 314, get: 315 },
   arm64: { set: 274, get: 275 },
 };
-/** struct sched_attr: its first size, and where two fields lie. */
+/** The original size of struct sched_attr and the offsets of two of its fields. */
 const SCHED_ATTR = { bytes: 48, policy: 4, runtime: 24 };
 const SCHED_OTHER = 0;
 
 /**
- * Of this thread, and those that it starts later. False where the slice is no longer already, the kernel
- * has no such setting (it tells of 0), or the thread is under another policy. @throws SystemCallError
+ * Shortens the scheduler time slice of this thread and of threads that it starts later. Returns
+ * false if the slice is already short enough, the kernel lacks the setting (it reports 0), or the
+ * thread uses another scheduling policy.
+ * @throws SystemCallError
  */
 export function shortenTimeSlice(sliceNs: number): boolean {
   const numbers = SCHEDULER_CALLS[process.arch];
@@ -133,8 +141,9 @@ const SO_REUSEADDR = 2;
 const SO_REUSEPORT = 15;
 
 /**
- * A socket bound to an address that other sockets of the same user may bind too (SO_REUSEPORT). The
- * caller listens on the descriptor and closes it. @throws SystemCallError
+ * Binds a socket with SO_REUSEPORT, so that other sockets of the same user can bind the same
+ * address. The caller listens on the returned descriptor and closes it.
+ * @throws SystemCallError
  */
 export function bindSharedPort({ host, port }: { host: string; port: number }): number {
   const library = new Library("bind");
@@ -156,8 +165,8 @@ export function bindSharedPort({ host, port }: { host: string; port: number }): 
 }
 
 /**
- * sockaddr_in (16 bytes) or sockaddr_in6 (28): the family in the machine's byte order, the port and
- * the address in the network's.
+ * Builds a sockaddr_in (16 bytes) or sockaddr_in6 (28 bytes). The family is in host byte order, and
+ * the port and address are in network byte order.
  */
 function socketAddress(host: string, port: number): Buffer {
   if (host !== "" && isIP(host) === 0) throw new SystemCallError(`bind: ${host} is no address`);
@@ -171,7 +180,7 @@ function socketAddress(host: string, port: number): Buffer {
 }
 
 function ipv6Bytes(host: string): Buffer {
-  // URL knows every spelling, with or without embedded IPv4, and gives back the shortest one.
+  // URL accepts every IPv6 notation, including embedded IPv4, and normalizes it to the shortest.
   const text = new URL(`http://[${host}]`).hostname.slice(1, -1);
   const [head = "", tail = ""] = text.split("::");
   const groups = (part: string): number[] =>

@@ -1,7 +1,7 @@
 /**
- * The Auth service. docs/spec/api.md 8. Everything but passwords is decided where the log is
- * applied; here passwords are hashed before they would enter the log, and verified before a token
- * is asked for.
+ * The Auth service. docs/spec/api.md 8. Everything except password handling is decided at apply
+ * time. This module hashes passwords before they enter the log, and verifies them before it
+ * requests a token.
  */
 
 import { bytesToUtf8 } from "@kvorum/base";
@@ -19,9 +19,12 @@ const service = "/etcdserverpb.Auth";
 
 export interface AuthServiceOptions {
   readonly passwords: Passwords;
-  /** Letters that nobody can guess, in front of a new token's dot. */
+  /** Generates the unguessable letters before the dot of a new token. */
   readonly tokenPrefix: () => string;
-  /** Unless --auth-token=simple: what logging in gives instead of the log's token. */
+  /**
+   * Set unless --auth-token=simple. Issues the token that Authenticate returns instead of the one
+   * from the log.
+   */
   readonly tokens?: TokenAuthority | null;
 }
 
@@ -38,7 +41,7 @@ export function registerAuth(
     if (!member.heap.admits("data", costBytes)) throw new RequestError("MemoryExhausted");
   };
 
-  /** A request that goes into the log as it came. */
+  /** Registers a method whose request is proposed unchanged. */
   const proposed = <Request>(
     method: string,
     field: number,
@@ -86,15 +89,15 @@ export function registerAuth(
   );
 
   /**
-   * Hashes a new password and proposes what the log says of it: its hash alone, unless members of
-   * etcd 3.4, which know only the password itself, must read it too.
+   * Hashes a new password and proposes it. The entry contains only the hash, unless etcd 3.4
+   * members, which understand only the plaintext password, must read it too.
    */
   const proposePassword = (
     password: string,
     call: UnaryCall,
     propose: (fields: { password: string; hashedPassword: string }) => void,
   ): void => {
-    // Nobody gets work done here that the log would refuse anyway.
+    // Authorize first, to avoid hashing for a request that apply would reject.
     member.callers.admin(call);
     settle(member, call, passwords.hash(password, call), (hash) =>
       propose({
@@ -150,7 +153,7 @@ export function registerAuth(
         authenticate(member, request, call, options);
         return;
       }
-      // The password must not be older than the call.
+      // The stored password must reflect all changes made before the call.
       afterPatientReadIndex(member, call, (error) => {
         try {
           if (error !== null) throw error;
@@ -164,16 +167,16 @@ export function registerAuth(
 }
 
 /**
- * The name of a new user or role becomes a key of the database. Our own store takes longer ones than
- * etcd's, and no snapshot could be written any more.
+ * Limits the length of a new user or role name, which becomes a database key. Kvorum's store
+ * accepts longer keys than etcd's, but such a key would make it impossible to write a snapshot.
  */
 function checkName({ name }: { readonly name: string }): void {
   if (Buffer.byteLength(name) > MAX_BBOLT_KEY_BYTES) throw new RequestError("RequestTooLarge");
 }
 
 /**
- * Verifies the password, then has the log give a token to every member. Starts again where users
- * or roles changed meanwhile: the password that was verified may be an old one.
+ * Verifies the password, then distributes a token to every member through the log. Retries if users
+ * or roles changed concurrently, because the verified password may be stale.
  */
 function authenticate(
   member: ServedMember,
@@ -214,7 +217,7 @@ function authenticate(
   });
 }
 
-/** Goes on with the result; what is rejected or thrown becomes the call's status. */
+/** Passes the result of `work` to `then`. A rejection or exception fails the call. */
 function settle<Result>(
   member: ServedMember,
   call: UnaryCall,
@@ -223,7 +226,7 @@ function settle<Result>(
 ): void {
   work
     .then((result) => {
-      // Null: nobody waits any more.
+      // Null means that the call has closed.
       if (result !== null && call.isOpen) then(result);
     })
     .catch((cause: unknown) => failCall(member, call, cause));

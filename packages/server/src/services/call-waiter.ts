@@ -1,4 +1,4 @@
-/** Answers a gRPC call with the outcome of its entry. */
+/** Responds to a gRPC call with the outcome of its log entry. */
 
 import type { UnaryCall } from "@kvorum/http2";
 import type { Waiter } from "@kvorum/member";
@@ -7,12 +7,12 @@ import type { ApplyOutcome } from "@kvorum/store";
 import type { RequestTiming } from "./request-timing.ts";
 import type { ResponseHeaders } from "./response-header.ts";
 
-/** What an answer takes from its member. */
+/** The parts of a member that are needed to build a response. */
 export interface AnsweringMember {
   readonly headers: ResponseHeaders;
   readonly appliedTerm: number;
   readonly timing: RequestTiming;
-  /** Monotonic now. */
+  /** The current monotonic time. */
   readonly nowMs: number;
   /** Calls back once the deletions of a compaction are committed. */
   whenCompacted(revision: number, done: () => void): void;
@@ -37,7 +37,8 @@ export class CallWaiter implements Waiter {
 
   settled(outcome: ApplyOutcome): void {
     const { error, compaction } = outcome;
-    // One that came too late waits as well, as in etcd: for the deletions of the one before it.
+    // As in etcd, a request for an already compacted revision also waits, for the earlier
+    // compaction's deletions.
     if (compaction?.isPhysical === true && error?.code !== "FutureRev") {
       this.#member.whenCompacted(compaction.revision, () => this.#answer(outcome));
     } else this.#answer(outcome);

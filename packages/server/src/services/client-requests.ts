@@ -1,7 +1,7 @@
 /**
- * Counts calls by the version that their client says it has, for
- * etcd_server_client_requests_total, and refuses versions that are no text. Clients send the same
- * version with every call, so the last counter found is kept.
+ * Counts calls by the client's reported version for etcd_server_client_requests_total, and rejects
+ * versions that are not valid UTF-8. Clients send the same version with every call, so the last
+ * counter is cached.
  */
 
 import { type ErrorCode, RequestError } from "@kvorum/proto";
@@ -19,7 +19,7 @@ export class ClientRequests {
     this.#counters = counters;
   }
 
-  /** @param version - metadata `client-api-version`, one char a byte. */
+  /** @param version - the `client-api-version` metadata, with one character per byte. */
   count(type: "unary" | "stream", version: string | undefined): RequestError | null {
     const text = version ?? UNKNOWN;
     const last = this.#last[type];

@@ -1,7 +1,7 @@
 /**
- * The Cluster service: who the members are, and changes of that. Every change is checked against
- * the quorum before it is proposed, is decided where it is applied, and answers with the whole list
- * after it. docs/spec/api.md 6.
+ * The Cluster service: lists and changes the membership. Each change is checked against the quorum
+ * before it is proposed and is decided at apply time. The response contains the full member list
+ * after the change. docs/spec/api.md 6.
  */
 
 import { createHash } from "node:crypto";
@@ -33,11 +33,11 @@ export function registerCluster(
   member: ServedMember,
   { tokenPrefix }: Pick<AuthServiceOptions, "tokenPrefix">,
 ): void {
-  /** Cluster answers carry no revision. */
+  /** Cluster responses carry no revision. */
   const header = (): Uint8Array => member.headers.field(0, member.appliedTerm);
   const list = (): etcdserverpb.Member[] => [...member.members()];
 
-  /** Answers once the change is applied, however long that takes, or the caller gives up. */
+  /** Responds once the change is applied. Waits without a timeout, until the caller cancels. */
   const propose = (change: Change, call: UnaryCall, answer: () => Uint8Array): void => {
     const giveUp = member.proposeChange(change, (error) => {
       if (error === null) call.respondJoined(header(), answer());

@@ -1,7 +1,7 @@
 /**
- * What the Lock and Election services share: they are made of calls of the other services, carried
- * out for their caller, and all that fails there reaches the client with status Unknown and the
- * plain text. docs/spec/api.md 9.
+ * Shared code of the Lock and Election services, which are composed of calls to other services on
+ * the caller's behalf. Errors from those calls reach the client with status Unknown and the plain
+ * error message. docs/spec/api.md 9.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -24,7 +24,7 @@ export class ComposedCalls {
     this.#timers = timers;
   }
 
-  /** Registers a unary method; the request's bytes may be kept. */
+  /** Registers a unary method. The request bytes are copied, so the handler may retain them. */
   unary<Request>(
     path: string,
     decode: (bytes: Uint8Array) => Request,
@@ -46,7 +46,7 @@ export class ComposedCalls {
     return new InnerCalls(this.#routes, call, { timers: this.#timers, isPatient, trust });
   }
 
-  /** Ends the call with what the work rejects with. */
+  /** Fails the call if `work` rejects. */
   settle(call: UnaryCall | StreamCall, work: Promise<void>): void {
     work.catch((error: unknown) => {
       if (error instanceof LocalCallError || error instanceof RequestError) {
@@ -64,8 +64,8 @@ function statusOf({ status }: LocalCallError | RequestError): number {
 }
 
 /**
- * Runs work that needs a lease. A caller that brings none gets one of a minute that nobody renews;
- * it ends at once where the work fails.
+ * Runs work that needs a lease. If the caller supplies none, grants a one-minute lease that is
+ * never renewed and is revoked immediately if the work fails.
  */
 export async function withLease<Result>(
   calls: InnerCalls,

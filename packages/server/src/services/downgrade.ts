@@ -1,6 +1,6 @@
 /**
- * Maintenance.Downgrade: may the cluster go one minor release down, let it, or stop letting it.
- * What follows from an enabled downgrade is the version monitor's (cluster/version-monitor.ts).
+ * Maintenance.Downgrade: validates, enables or cancels a downgrade of the cluster by one minor
+ * version. The version monitor (cluster/version-monitor.ts) acts on an enabled downgrade.
  * docs/spec/api.md 7.3; docs/spec/apply.md 7.
  */
 
@@ -35,7 +35,7 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
       () => call.isOpen,
     );
 
-  /** Judged as of everything that was committed when the call came. */
+  /** Validates the target against all state that was committed when the call arrived. */
   const validate = (version: string, call: UnaryCall, valid: (target: string) => void): void => {
     const target = parseTarget(version);
     member.afterReadIndex((error) => {
@@ -66,7 +66,7 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
           });
           break;
         case CANCEL: {
-          // Since 3.6 it succeeds whatever comes of it.
+          // Since 3.6, canceling reports success regardless of the outcome.
           const settled = (error: RequestError | null): void => {
             if (error !== null) {
               member.logger.error("failed to cancel downgrade", { error: error.message });
@@ -89,7 +89,8 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
 }
 
 /**
- * With or without a patch, which does not count. @throws RequestError WrongDowngradeVersionFormat.
+ * Parses the target version. The patch number is optional and ignored.
+ * @throws RequestError WrongDowngradeVersionFormat.
  */
 function parseTarget(text: string): MinorVersion {
   const target = parseVersion(text) ?? parseVersion(`${text}.0`);

@@ -66,7 +66,7 @@ function given(leader: pb.LeaderKey | null): pb.LeaderKey {
   return leader;
 }
 
-/** Sends each leader, no faster than the client takes them. */
+/** Streams each leader to the client, respecting backpressure. */
 async function sendLeaders(call: StreamCall, calls: InnerCalls, name: Uint8Array): Promise<void> {
   let wake = (): void => {};
   call.onDrain(() => wake());

@@ -1,16 +1,16 @@
 /**
- * Open streams that only their clients end: watches, keep-alives and the like. A server that stops
- * ends them, so that it has to wait for nothing but answers. The status has clients go on at another
- * member.
+ * Tracks long-lived streams that only the client closes, such as watches and keep-alives. On
+ * shutdown the server closes them, so that it only has to wait for pending responses. The status
+ * code makes clients fail over to another member.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import type { StreamCall } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
 
-/** How often streams that are over are let go of. */
+/** How often closed streams are removed. */
 export const SWEEP_INTERVAL_MS = 5000;
-/** With fewer than this, new streams do not have it done sooner. */
+/** Below this number of tracked streams, adding one does not trigger an early sweep. */
 const MIN_SWEPT = 64;
 
 export class EndlessStreams {
@@ -25,12 +25,12 @@ export class EndlessStreams {
     this.#timers = timers;
   }
 
-  /** Streams that are kept, open or not. */
+  /** The number of tracked streams, including closed ones that have not been swept yet. */
   get size(): number {
     return this.#open.size;
   }
 
-  /** `ended` is called when the stream was ended here. */
+  /** Tracks a stream. `ended` is called if this class closes it. */
   add(call: StreamCall, ended: () => void): void {
     if (this.#isStopped) {
       end(call, ended);
@@ -41,7 +41,7 @@ export class EndlessStreams {
     this.#arm();
   }
 
-  /** Ends all, and those that still come. */
+  /** Closes all tracked streams and any that are added later. */
   stop(): void {
     this.#isStopped = true;
     this.close();
@@ -49,7 +49,7 @@ export class EndlessStreams {
     this.#open.clear();
   }
 
-  /** Waits for nothing any more, and leaves open what is. */
+  /** Stops the sweep timer and leaves the streams open. */
   close(): void {
     this.#isClosed = true;
     this.#timer?.cancel();
@@ -65,7 +65,10 @@ export class EndlessStreams {
     });
   }
 
-  /** The next at twice what is left, so that the work is small for each stream. */
+  /**
+   * Removes closed streams. The next early sweep is at twice the remaining size, which amortizes
+   * the cost.
+   */
   #sweep(): void {
     for (const call of this.#open.keys()) if (!call.isOpen) this.#open.delete(call);
     this.#sweepAt = Math.max(MIN_SWEPT, 2 * this.#open.size);

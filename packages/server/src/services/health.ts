@@ -1,10 +1,12 @@
 /**
- * grpc.health.v1: the server as a whole (service name "") is SERVING from the moment the port
- * answers, but for defragmentations where the feature gate StopGRPCServiceOnDefrag is on; no other
- * name is known. docs/spec/api.md 1 notes. The messages have two fields in all,
- * so they are read and written here: HealthCheckRequest {1 service string},
- * HealthCheckResponse {1 status enum, SERVING = 1, NOT_SERVING = 2, SERVICE_UNKNOWN = 3},
- * HealthListResponse {1 statuses map<string, HealthCheckResponse>}.
+ * The grpc.health.v1 service. The server as a whole (service name "") is SERVING as soon as the
+ * port responds, except during defragmentation if the StopGRPCServiceOnDefrag feature gate is
+ * enabled. No other service name is known. docs/spec/api.md 1 notes.
+ *
+ * The messages are tiny, so they are encoded and decoded by hand:
+ * - HealthCheckRequest {1 service string}
+ * - HealthCheckResponse {1 status enum, SERVING = 1, NOT_SERVING = 2, SERVICE_UNKNOWN = 3}
+ * - HealthListResponse {1 statuses map<string, HealthCheckResponse>}
  */
 
 import { bytesToUtf8 } from "@kvorum/base";
@@ -19,9 +21,9 @@ const SERVING = new Uint8Array([0x08, 1]);
 const SERVICE_UNKNOWN = new Uint8Array([0x08, 3]);
 const NOT_SERVING = new Uint8Array([0x08, 2]);
 
-/** Whether the server as a whole serves, and who wants to hear of it. */
+/** The server's overall serving status and the streams that watch it. */
 export class HealthState {
-  /** Several may run at once. */
+  /** A count, because interruptions can overlap. */
   #interruptionsCount = 0;
   readonly #watching = new Set<StreamCall>();
 
@@ -29,7 +31,7 @@ export class HealthState {
     return this.#interruptionsCount === 0 ? SERVING : NOT_SERVING;
   }
 
-  /** Does not serve until the work has ended, well or not. */
+  /** Reports NOT_SERVING until `work` settles. */
   async interruptedBy<Result>(work: () => Promise<Result>): Promise<Result> {
     if (this.#interruptionsCount++ === 0) this.#tell();
     try {
@@ -64,7 +66,7 @@ export function registerHealth(
     call.respond(health.status);
   });
 
-  // One map entry: key "" left out, and the status.
+  // One map entry, with the empty key omitted and the status as its value.
   unary(routes, member, `${service}/List`, decodeService, (_name, call) =>
     call.respond(Uint8Array.of(0x0a, 0x04, 0x12, 0x02, ...health.status)),
   );

@@ -21,16 +21,16 @@ export interface ServiceOptions
     Omit<LeaseServiceOptions & WatchServiceOptions, "leaderMonitor" | "endless"> {
   readonly runSliced: RunSliced;
   readonly electionTimeoutMs: number;
-  /** Feature gate StopGRPCServiceOnDefrag: unhealthy while the store is defragmented. */
+  /** Feature gate StopGRPCServiceOnDefrag: report unhealthy during defragmentation. */
   readonly stopsOnDefrag?: boolean;
 }
 
 export interface Services {
   readonly routes: GrpcRoutes;
   readonly watchStreams: WatchStreamsGauge;
-  /** Ends the streams that only their clients would end, and those that still come. */
+  /** Closes all long-lived streams, including any that are opened later. */
   endStreams(): void;
-  /** Timers of its own end; open calls are the connections' business. */
+  /** Stops the services' timers. Open calls are left to their connections. */
   stop(): void;
 }
 

@@ -1,7 +1,7 @@
 /**
- * The KV service: checks in front of consensus, proposals, and reads behind the read index.
- * docs/spec/api.md 3. Rules that all members must agree on live in the store's apply; here is what
- * the member that got the request decides alone.
+ * The KV service: validation before consensus, proposals, and reads that wait for the read index.
+ * docs/spec/api.md 3. Rules that all members must agree on are enforced in the store's apply. This
+ * module holds the decisions that the receiving member makes alone.
  */
 
 import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
@@ -84,7 +84,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
         answerRange(request, call, sinceMs);
         return;
       }
-      // The views of the request end with this call.
+      // The decoded request holds views that are valid only until this handler returns.
       request = etcdserverpb.decodeRangeRequest(bytes.slice());
       member.afterReadIndex((error) => {
         if (error === null) answerRange(request, call, sinceMs);
@@ -97,7 +97,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
 
   const puts = new PutAdmission();
   const proposePut = (bytes: Uint8Array, call: UnaryCall): void => {
-    // The request is checked on its bytes: they go into the log as they are.
+    // Validate the encoded request, because its bytes enter the log unchanged.
     if (!member.admitWrite(puts.read(bytes))) throw new RequestError("NoSpace");
     puts.check();
     admitLeasedPut(member, puts.leasedKeyBytes);
@@ -124,7 +124,10 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     },
   );
 
-  /** @param bytes - those of the request; both are valid only during the call */
+  /**
+   * @param bytes - the encoded request. Both it and `request` are valid only until this function
+   *   returns.
+   */
   const answerTxn = (
     request: etcdserverpb.TxnRequest,
     call: UnaryCall,

@@ -1,13 +1,14 @@
 /**
- * Open streams that asked to be ended when the cluster has no leader (`hasleader: true`): three
- * looks in a row, an election timeout apart, without one end them all. docs/spec/api.md 12.2.
+ * Closes streams that require a leader (`hasleader: true`) when the cluster has none. They are all
+ * closed after three consecutive checks, one election timeout apart, find no leader.
+ * docs/spec/api.md 12.2.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
 import type { StreamCall } from "@kvorum/http2";
 import { RequestError } from "@kvorum/proto";
 
-/** Looks without a leader that end the streams. */
+/** The number of consecutive checks without a leader after which the streams are closed. */
 const MAX_LEADERLESS_LOOKS = 3;
 
 export class LeaderMonitor {
@@ -28,7 +29,7 @@ export class LeaderMonitor {
     this.#intervalMs = options.intervalMs;
   }
 
-  /** Watches over the stream if it asked for that; `ended` is called when it was ended here. */
+  /** Monitors the stream if it requires a leader. `ended` is called if the monitor closes it. */
   guard(call: StreamCall, ended: () => void): void {
     if (call.metadata("hasleader") !== "true") return;
     this.#guarded.set(call, ended);

@@ -1,7 +1,8 @@
 /**
- * One LeaseKeepAlive stream: an answer for each request, in order. On the leader a renewal takes no
- * time; elsewhere, or for a lease that is not known or is ending, it does, and what comes meanwhile
- * waits: pausing the reading only stops new credit. docs/spec/api.md 5.
+ * One LeaseKeepAlive stream, with one response per request, in order. On the leader a renewal is
+ * synchronous. On other members, or for an unknown or expiring lease, it is asynchronous. Requests
+ * that arrive during it are queued, because pausing reads only stops flow-control window updates.
+ * docs/spec/api.md 5.
  */
 
 import type { StreamCall } from "@kvorum/http2";
@@ -9,7 +10,9 @@ import { etcdserverpb, RequestError } from "@kvorum/proto";
 import type { ServedMember } from "./served-member.ts";
 import { failStream } from "./unary.ts";
 
-/** Requests that may wait; the client has no credit for more than a few hundred. */
+/**
+ * Maximum number of queued requests. The client's flow-control window allows only a few hundred.
+ */
 const MAX_WAITING = 20_000;
 
 export class LeaseKeepAlives {
@@ -17,7 +20,7 @@ export class LeaseKeepAlives {
   readonly #call: StreamCall;
   readonly #nowMs: () => number;
   readonly #waiting: Uint8Array[] = [];
-  /** An answer is on its way from elsewhere. */
+  /** Whether an asynchronous renewal is in flight. */
   #isBusy = false;
   #isHalfClosed = false;
 
@@ -45,8 +48,9 @@ export class LeaseKeepAlives {
       this.#renew(bytes);
       return;
     }
-    // Who the caller is shows once this member has applied what its token rests on; and after a
-    // pause of the process, whether it still leads.
+    // Wait for a read index. The caller can be identified only once this member has applied the
+    // entry that its token depends on. After a process pause, the member must also confirm that it
+    // is still the leader.
     const kept = bytes.slice();
     this.#begin();
     member.afterReadIndex((error) => {
@@ -69,8 +73,8 @@ export class LeaseKeepAlives {
       if (caller !== null) store.auth.checkLeaseKeys(caller, ID, "write");
       // The revision is sampled before the renewal.
       const header = headers.field(store.revision, appliedTerm);
-      // Where the log remembers a shorter time, it must forget that first: the next leader would
-      // start from it.
+      // If the log holds a checkpoint with a shorter TTL, it must be cleared first, or the next
+      // leader would resume from it.
       const outcome = store.lessor.hasCheckpoint(ID)
         ? "checkpointed"
         : store.lessor.renew(ID, this.#nowMs());

@@ -23,7 +23,7 @@ import { failCall, gateError, streamGate, unary } from "./unary.ts";
 const service = "/etcdserverpb.Lease";
 
 export interface LeaseServiceOptions {
-  /** Monotonic now. */
+  /** Returns the current monotonic time. */
   readonly nowMs: () => number;
   readonly leaderMonitor: LeaderMonitor;
   readonly endless: EndlessStreams;
@@ -41,7 +41,7 @@ export function registerLease(
     yield* visitPackedKeys(keys, store.readSizes.sliceKeys, (key) =>
       store.auth.checkRange(caller, { key, rangeEnd: EMPTY_BYTES }),
     );
-    // What the first keys were checked by may be taken back by now.
+    // The permissions that allowed the earlier keys may have been revoked since.
     if (store.auth.revision !== revision) throw new RequestError("AuthOldRevision");
   }
 
@@ -53,7 +53,7 @@ export function registerLease(
     (request, call, bytes) => {
       if (!member.admitWrite(leaseGrantCost)) throw new RequestError("NoSpace");
       if (!member.heap.admits("data", HEAP_COSTS.lease)) throw new RequestError("MemoryExhausted");
-      // The id is decided here, before the log, so that all members grant the same one.
+      // Choose the ID before proposing, so that all members grant the same one.
       const entry = request.ID === 0n ? withLeaseId(bytes, member.nextLeaseId()) : bytes;
       member.proposeCall(RequestField.LEASE_GRANT, entry, call, member.callers.known(call));
     },
@@ -87,7 +87,7 @@ export function registerLease(
     (request, call) => {
       const caller = member.callers.known(call);
       const { ID, keys } = request;
-      // Those of a large lease are checked in slices, and once: before they leave.
+      // A large lease's keys are checked only once, time-sliced, just before they are sent.
       if (caller !== null && keys && store.lessor.keysCount(ID) <= store.readSizes.smallKeys) {
         store.auth.checkLeaseKeys(caller, ID, "read");
       }
@@ -111,8 +111,8 @@ export function registerLease(
               answer();
               return;
             }
-            // The leader may know of keys that are not attached here yet; nor may what the caller
-            // was granted have changed meanwhile.
+            // The leader may know of keys that are not attached locally yet, and the caller's
+            // permissions must not have changed while it waited.
             const check = (): Generator<void, void> => checkKeys(caller, lease.packedKeys);
             call.onCancel(runRepeatable(options.runSliced, check, answer, fail));
           },
@@ -136,7 +136,7 @@ export function registerLease(
       const fail = (error: unknown): void => failCall(member, call, error);
       const answer = (message: LongMessage): void =>
         respondInPieces(call, message, { runSliced: options.runSliced, failed: fail });
-      // Few leases do not wait for other jobs.
+      // List a small number of leases synchronously rather than queue behind other jobs.
       if (store.lessor.counters.leasesCount <= store.readSizes.smallKeys) {
         answer(finishSteps(list()));
       } else call.onCancel(runRepeatable(options.runSliced, list, answer, fail));
@@ -146,7 +146,7 @@ export function registerLease(
 
 type LongMessage = Parameters<typeof respondInPieces>[1];
 
-/** The answer to LeaseLeases, of the moment of the first step. */
+/** Builds the LeaseLeases response from the state at the generator's first step. */
 function* listLeases(member: ServedMember, caller: Caller | null): Generator<void, LongMessage> {
   const { store, headers } = member;
   const { revision } = store.auth;
@@ -159,7 +159,7 @@ function* listLeases(member: ServedMember, caller: Caller | null): Generator<voi
     if (caller !== null) for (const id of part) store.auth.checkLeaseKeys(caller, id, "read");
     parts.push(etcdserverpb.encodeLeaseLeasesResponse({ leases: part.map((ID) => ({ ID })) }));
   }
-  // What the first leases were checked by may be taken back by now.
+  // The permissions that allowed the earlier leases may have been revoked since.
   if (caller !== null && store.auth.revision !== revision) {
     throw new RequestError("AuthOldRevision");
   }
@@ -167,8 +167,9 @@ function* listLeases(member: ServedMember, caller: Caller | null): Generator<voi
 }
 
 /**
- * The client's own bytes with a field behind them, which counts as the last one of its number. Not
- * encoded anew: a TTL beyond 2^53 has no exact number, and apply has to refuse it.
+ * Appends an ID field to the client's request bytes. In protobuf the last occurrence of a field
+ * wins. The request is not re-encoded, because a TTL above 2^53 cannot be represented exactly and
+ * apply must reject it.
  */
 function withLeaseId(request: Uint8Array, ID: bigint): Uint8Array {
   const field = etcdserverpb.encodeLeaseGrantRequest({ ID });

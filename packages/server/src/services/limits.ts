@@ -1,20 +1,25 @@
-/** Bounds of the services. */
+/** Limits of the gRPC services. */
 
 /** Backpressure limits on the unread responses of a local call. A blocked watcher catches up later. */
 export const MAX_LOCAL_QUEUED_MESSAGES = 16;
 export const MAX_LOCAL_QUEUED_BYTES = 512 * 1024;
 
-/** Between two attempts of a call inside this member that no leader could serve. */
+/** Delay before retrying a local call that failed because no leader could serve it. */
 export const INNER_RETRY_PAUSE_MS = 100;
 
 /**
- * How often a place in the queue of a lock is given back while there is no leader; each attempt
- * waits for one. What is left then ends with its lease.
+ * Maximum number of attempts to remove a waiter from a lock's queue while there is no leader. Each
+ * attempt waits for a leader. If all fail, the waiter's key is deleted when its lease expires.
  */
 export const WITHDRAW_ATTEMPTS = 5;
 
-/** Of the lease that a lock or candidacy gets which brings none; nobody renews it. */
+/**
+ * TTL of the lease granted to a lock or campaign request that supplies none. It is never renewed.
+ */
 export const OWN_LEASE_TTL_SECONDS = 60;
 
-/** Leaders that a call asks one after another, each as long as a request may take, before it fails. */
+/**
+ * Maximum number of successive leaders that a call tries before it fails, each for up to the
+ * request timeout.
+ */
 export const MAX_LEADERS_ASKED = 4;

@@ -14,7 +14,7 @@ export function registerLock(composed: ComposedCalls): void {
       pb.encodeLockResponse(
         await withLease(calls, lease, (leaseId) => acquireLock(calls, { name, leaseId })),
       ),
-    // Whoever waits in the queue keeps its place while the leadership changes.
+    // A waiter keeps its queue position across leader changes.
     { isPatient: true },
   );
 

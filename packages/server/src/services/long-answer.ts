@@ -1,13 +1,16 @@
-/** An answer that may be long, sent as fast as the client takes it, with others served in between. */
+/**
+ * Sends a potentially large response in chunks, respecting backpressure and yielding to other work
+ * between chunks.
+ */
 
 import type { UnaryCall } from "@kvorum/http2";
 import type { RunSliced } from "./maintenance.ts";
 import { runRepeatable } from "./repeatable-job.ts";
 
-/** The gateway turns each piece into JSON in one go. */
+/** The chunk size. The gateway converts each chunk to JSON without yielding. */
 const PIECE_BYTES = 32 * 1024;
 
-/** `body` must stay as it is. */
+/** Sends the response in chunks. The caller must not modify `body` afterwards. */
 export function respondInPieces(
   call: UnaryCall,
   { head, body }: { readonly head: Uint8Array; readonly body: Uint8Array },

@@ -21,14 +21,14 @@ import {
 
 const service = "/etcdserverpb.Maintenance";
 
-/** Bytes of the database in each message of a snapshot, as etcd cuts it. */
+/** Database bytes per snapshot message, the same chunk size as in etcd. */
 const SNAPSHOT_BLOB_BYTES = 32_768;
-/** After so many the event loop gets its turn, though the client takes them at once. */
+/** Yield to the event loop after sending this many bytes, even without backpressure. */
 const SNAPSHOT_TURN_BYTES = 8 * SNAPSHOT_BLOB_BYTES;
 
 /**
- * Runs a generator in slices between which the member goes on; the returned function ends it. See
- * member/sliced-jobs.ts.
+ * Runs a generator time-sliced, so that the member keeps working between slices. Returns a function
+ * that cancels the job. See member/sliced-jobs.ts.
  */
 export type RunSliced = <Result>(
   job: Generator<void, Result>,
@@ -44,7 +44,7 @@ export function registerMaintenance(
     health,
   }: {
     readonly runSliced: RunSliced;
-    /** Is told of defragmentations; null: goes on as if there were none. */
+    /** Notified of defragmentations. If null, they do not affect the health status. */
     readonly health: HealthState | null;
   },
 ): void {
@@ -164,7 +164,7 @@ export function registerMaintenance(
       onceKnownStream(member, call, bytes, () => {
         member.callers.admin(call);
         sendDatabase(member, call).catch((error: unknown) => {
-          // What befalls the member's own store is no matter of the call alone.
+          // A failure of the member's own store affects more than this call.
           const isExport = error instanceof StorageError && isExportFile(error.path);
           if (isExport) giveUp(member, call, error);
           else failStream(member, call, error);
@@ -194,7 +194,10 @@ export function registerMaintenance(
   );
 }
 
-/** The database in blobs, then its SHA-256 as a blob of its own. Nothing more once the caller left. */
+/**
+ * Streams the database in chunks, followed by its SHA-256 as a separate blob. Stops if the caller
+ * disconnects.
+ */
 async function sendDatabase(member: ServedMember, call: StreamCall): Promise<void> {
   const gone = new AbortController();
   let goOn = (): void => {};
@@ -247,7 +250,10 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
   }
 }
 
-/** There is no room for the file, for example: the caller hears of it, and the member serves on. */
+/**
+ * Fails the call if the snapshot file cannot be written, for example on a full disk. The member
+ * keeps serving.
+ */
 function giveUp({ logger }: ServedMember, call: StreamCall, error: StorageError): void {
   logger.error("failed to write a snapshot for a client", { error: error.message });
   call.fail(GrpcStatus.Unknown, `etcdserver: failed to write the snapshot: ${error.message}`);

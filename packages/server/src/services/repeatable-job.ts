@@ -1,11 +1,11 @@
-/** Sliced work for an answer that outlives the store it began on. */
+/** Time-sliced work for a response that must survive a replacement of the store. */
 
 import { RequestError } from "@kvorum/proto";
 import type { RunSliced } from "./maintenance.ts";
 
 /**
- * Runs the job that `begin` makes, and another one where a snapshot of the leader is about to replace
- * the store; the returned function ends it.
+ * Runs the job created by `begin`, and restarts it if a snapshot from the leader is about to
+ * replace the store. Returns a function that cancels the job.
  */
 export function runRepeatable<Result>(
   runSliced: RunSliced,
@@ -15,7 +15,7 @@ export function runRepeatable<Result>(
 ): () => void {
   let stop = (): void => {};
   const run = (): void => {
-    // A member that has stopped refuses at once.
+    // A stopped member rejects the job synchronously.
     let isAccepted = false;
     stop = runSliced(begin(), done, (error) => {
       const isInterrupted = error instanceof RequestError && error.code === "Stopped";

@@ -1,6 +1,6 @@
 /**
- * A request as one line of text for the log, in the text form of its message: keys are shown, of
- * values only the size. The bytes may end early, where only their start was kept.
+ * Formats a request as one log line in protobuf text format. Keys are shown, but values only by
+ * size. The input may be truncated if only a prefix of the request was kept.
  */
 
 import { quoteBytes } from "@kvorum/base";

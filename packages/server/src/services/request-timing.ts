@@ -1,6 +1,6 @@
 /**
- * How long requests take inside the server, consensus included, for etcd's histogram by type.
- * Labelled children are looked up once and kept by the field number of the request.
+ * Records request latency inside the server, including consensus, in etcd's histogram by request
+ * type. Labelled children are cached by the request's field number.
  */
 
 import { operationNames } from "@kvorum/store";
@@ -24,7 +24,7 @@ export class RequestTiming {
     this.#ranges = { true: ranges("true"), false: ranges("false") };
   }
 
-  /** A request that went through the log was answered. */
+  /** Records the latency of a request that went through the log. */
   proposal(field: number, isSuccess: boolean, durationMs: number): void {
     const key = field * 2 + (isSuccess ? 1 : 0);
     let histogram = this.#proposals.get(key);
@@ -36,14 +36,16 @@ export class RequestTiming {
     histogram.observe(durationMs / 1000);
   }
 
-  /** A range was answered: the time in the store, and since the request came. */
+  /** Records a range's time in the store and its total time since the request arrived. */
   range(isSuccess: boolean, storeMs: number, requestMs: number): void {
     const [store, request] = this.#ranges[isSuccess ? "true" : "false"];
     store.observe(storeMs / 1000);
     request.observe(requestMs / 1000);
   }
 
-  /** A range was read in one turn; a large one leaves the loop in between. */
+  /**
+   * Records how long a range blocked the event loop. Large ranges yield and are not recorded here.
+   */
   rangeHeld(durationMs: number): void {
     this.#holds.note("range", durationMs);
   }

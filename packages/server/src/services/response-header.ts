@@ -1,7 +1,7 @@
 /**
- * The `header` field (number 1) of a response, as bytes that stand in front of a response body.
- * The two ids never change, so their bytes are made once; within one turn of the loop most
- * responses carry the same revision and term, so the last header is kept.
+ * Encodes a response's `header` field (number 1) as bytes to prepend to the response body. The
+ * cluster and member IDs never change and are encoded once. The last header is cached, because most
+ * responses in one event-loop iteration have the same revision and term.
  */
 
 import { bigintSize, int64Size, Writer } from "@kvorum/proto";
@@ -29,7 +29,10 @@ export class ResponseHeaders {
     this.#ids = writer.finish();
   }
 
-  /** Header field bytes; a revision of 0 is left out. Valid for ever; nobody writes to them. */
+  /**
+   * Returns the encoded header field, omitting a revision of 0. The bytes stay valid indefinitely
+   * and must not be modified.
+   */
   field(revision: number, term: number): Uint8Array {
     if (revision === this.#revision && term === this.#term) return this.#bytes;
     const revisionSize = revision === 0 ? 0 : 1 + int64Size(revision);

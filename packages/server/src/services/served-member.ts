@@ -1,6 +1,6 @@
 /**
- * What the gRPC services need of a member. The member implements it; service tests may bring
- * their own. Everything is called on the one thread of the member, outside apply.
+ * The interface that the gRPC services need from a member. Service tests may supply a fake. All
+ * calls are made on the member's single thread, outside apply.
  */
 
 import type { UnaryCall } from "@kvorum/http2";
@@ -20,42 +20,42 @@ export interface ServedMember {
   readonly headers: ResponseHeaders;
   readonly clientRequests: ClientRequests;
   readonly timing: RequestTiming;
-  /** For ranges that `store.smallRange` refuses. */
+  /** Serves ranges that are too large for `store.smallRange`. */
   readonly reads: Pick<LargeReads, "serve">;
   readonly logger: Pick<Logger, "error" | "warn" | "info">;
-  /** Who calls, and what they may do here. */
+  /** Identifies and authorizes callers. */
   readonly callers: Callers;
   /** Must admit every request that adds long-lived state to the heap. */
   readonly heap: Pick<HeapBudget, "admits" | "limitBytes">;
-  /** Monotonic now. */
+  /** The current monotonic time. */
   readonly nowMs: number;
   readonly maxRequestBytes: number;
   readonly maxTxnOps: number;
   readonly isLearner: boolean;
   readonly hasLeader: boolean;
   /**
-   * False after a pause of the process: somebody else may lead by now, and what only a leader may
-   * say needs a read index first.
+   * False after a process pause. Another member may have become leader, so leader-only responses
+   * need a read index first.
    */
   readonly isTicking: boolean;
 
-  /** Ends the member: something was thrown that is no request's error. */
+  /** Stops the member after an unexpected error, meaning one that is not a request error. */
   fail(error: unknown): void;
 
   /** Term of the last applied entry. */
   readonly appliedTerm: number;
 
   /**
-   * Proposes the client's own request bytes, which are copied, and answers the call with the
-   * outcome of the entry: after it is durable on a majority and applied.
-   * @param caller - whom the call comes from, for whom the entry is checked when it is applied;
-   *   null while auth is off.
+   * Proposes a copy of the client's request bytes. Responds to the call with the entry's outcome
+   * once the entry is durable on a majority and applied.
+   * @param caller - the caller against which the entry is authorized at apply time, or null if auth
+   *   is disabled.
    */
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void;
 
   /**
-   * Proposes a request of the member's own, and calls back once. One that is not wanted any more is
-   * not proposed after a wait for a leader.
+   * Proposes an internal request and calls back once. If the request has to wait for a leader, it
+   * is proposed only if it is still wanted.
    */
   propose(
     field: number,
@@ -67,26 +67,35 @@ export interface ServedMember {
   ): void;
 
   /**
-   * True while a linearizable read may be answered at once: this member is the only voter and the
-   * leader, and has applied everything that is committed. Otherwise use `afterReadIndex`.
+   * True if a linearizable read can be served immediately: this member is the leader and only
+   * voter, and has applied all committed entries. Otherwise use `afterReadIndex`.
    */
   readonly canReadNow: boolean;
-  /** Calls back once, when what was committed at the time of the call is applied, or with why not. */
+  /**
+   * Calls back once, either when everything committed at the time of the call has been applied or
+   * with an error.
+   */
   afterReadIndex(callback: (error: RequestError | null) => void): void;
 
-  /** Is there room for a write of this cost? Raises the NOSPACE alarm through the log if not. */
+  /**
+   * Whether the quota allows a write of this cost. If not, raises the NOSPACE alarm through the
+   * log.
+   */
   admitWrite(costBytes: number): boolean;
 
-  /** A watcher may have history to read, or a blocked one has room again. */
+  /**
+   * Signals that a watcher may have history to read, or that a blocked watcher can accept events
+   * again.
+   */
   wakeCatchUp(): void;
 
   nextLeaseId(): bigint;
-  /** What only the leader knows of leases, wherever it is. */
+  /** Lease operations that only the leader can serve, whichever member that is. */
   readonly leases: Pick<Leases, "renew" | "timeToLive">;
 
   /**
-   * Proposes a change of the membership and calls back once with its verdict, when it is applied;
-   * there is no timeout. Returns a function that gives up waiting.
+   * Proposes a membership change and calls back once with the result when it is applied. There is
+   * no timeout. Returns a function that cancels the wait.
    */
   proposeChange(
     change: Pick<raftpb.ConfChange, "type" | "nodeId" | "context">,
@@ -96,15 +105,16 @@ export interface ServedMember {
   readonly isReconfigurationStrict: boolean;
   reconfigurationView(): ReconfigurationView;
   /**
-   * Makes a voter of a learner, here or through the leader; resolves with the new list.
-   * @param credentials - a token that tells the leader who asks for it, "" for none
+   * Promotes a learner to voter, locally or through the leader. Resolves with the new member list.
+   * @param credentials - provides a token that identifies the caller to the leader, or "" if there
+   *   is none
    */
   promote(id: bigint, credentials?: () => Promise<string>): Promise<readonly etcdserverpb.Member[]>;
-  /** Calls back once `target` leads. Returns a function that gives up waiting. */
+  /** Calls back once `target` is the leader. Returns a function that cancels the wait. */
   transferLeadership(target: bigint, done: () => void): () => void;
   /**
-   * The store as a bbolt file; to be closed. Rejects with a StorageError where it cannot be
-   * written, and with the signal's reason once that is aborted.
+   * Exports the store as a bbolt file, which the caller must close. Rejects with a StorageError if
+   * the file cannot be written, or with the signal's reason if it is aborted.
    */
   exportDatabase(signal: AbortSignal): Promise<ExportedDatabase>;
   /** Unix time. */
@@ -119,6 +129,9 @@ export interface ServedMember {
     readonly storage: string;
   };
   readonly quotaBackendBytes: number;
-  /** Requests are served meanwhile. Rejects with a RequestError; the old file is then kept. */
+  /**
+   * Defragments the store while requests continue to be served. On failure, rejects with a
+   * RequestError and keeps the old file.
+   */
   defragment(): Promise<void>;
 }

@@ -1,7 +1,7 @@
 /**
- * The log of slow requests (--warning-unary-request-duration), and of all at level debug: which call,
- * from where, how long, and what it asked for. Message, names and counts are etcd's; -1 stands for what
- * is not counted.
+ * Logs slow requests (--warning-unary-request-duration), and all requests at debug level, with the
+ * method, remote address, duration and request content. The message, field names and counts match
+ * etcd's. A value of -1 means not counted.
  */
 
 import { type Clock, formatDuration } from "@kvorum/base";
@@ -28,7 +28,7 @@ export class CallLog {
     this.#slowMs = slowMs;
   }
 
-  /** Calls that take longer are to be told of. The level may change while the member runs. */
+  /** The duration above which calls must be reported. The log level can change at runtime. */
   get overMs(): number {
     return this.#log.isEnabled("debug") ? -1 : this.#slowMs;
   }
@@ -61,21 +61,21 @@ export function logSlowCall(
   });
 }
 
-/** Operations that a transaction ran; of the others, whether it is a put. */
+/** Returns the number of operations that a transaction ran, 1 for a put, and 0 otherwise. */
 function changesCount({ path, request, answer }: SlowCall): number {
   if (path !== "/etcdserverpb.KV/Txn") return path === "/etcdserverpb.KV/Put" ? 1 : 0;
   const hasSucceeded = answer !== null && firstField(answer, 2) === 1;
   return request === null ? 0 : fieldsCount(request, hasSucceeded ? 2 : 3);
 }
 
-/** Keys that a range has in its answer, or that were deleted. */
+/** Returns the number of keys that a range returned or a delete removed. */
 function keysCount({ path, answer }: SlowCall): number {
   if (answer === null) return 0;
   if (path === "/etcdserverpb.KV/Range") return fieldsCount(answer, 2);
   return path === "/etcdserverpb.KV/DeleteRange" ? firstField(answer, 2) : 0;
 }
 
-/** How often a field is there, in what is left of the message. */
+/** Counts the occurrences of a field in a possibly truncated message. */
 function fieldsCount(bytes: Uint8Array, number: number): number {
   let count = 0;
   walk(bytes, (found) => {
@@ -85,7 +85,7 @@ function fieldsCount(bytes: Uint8Array, number: number): number {
   return count;
 }
 
-/** A counter's value; 0 where it is absent. */
+/** Returns the value of an integer field, or 0 if it is absent. */
 function firstField(bytes: Uint8Array, number: number): number {
   let value = 0;
   walk(bytes, (found, reader) => {
@@ -95,7 +95,9 @@ function firstField(bytes: Uint8Array, number: number): number {
   return value;
 }
 
-/** Calls back for each field, before its value, until that says false. */
+/**
+ * Calls `visit` for each field, with the reader positioned at its value, until it returns false.
+ */
 function walk(bytes: Uint8Array, visit: (number: number, reader: Reader) => boolean): void {
   const reader = new Reader(bytes);
   try {

@@ -1,6 +1,6 @@
 /**
- * What happens in front of every unary handler: the gates in etcd's order, decoding, and the
- * mapping of errors to statuses. docs/spec/api.md 1 notes and 10.
+ * The steps around every unary handler: admission checks (gates) in etcd's order, decoding, and
+ * mapping errors to statuses. docs/spec/api.md 1 notes and 10.
  */
 
 import type { CallContext, GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/http2";
@@ -12,7 +12,7 @@ import type { ServedMember } from "./served-member.ts";
 
 export interface Gate {
   readonly type: "unary" | "stream";
-  /** A learner serves this request. */
+  /** Whether a learner may serve the request. */
   readonly learner: boolean;
 }
 
@@ -21,7 +21,10 @@ export const learnerGate: Gate = { type: "unary", learner: true };
 export const streamGate: Gate = { type: "stream", learner: false };
 export const learnerStreamGate: Gate = { type: "stream", learner: true };
 
-/** Null where the call may go on. Each call passes once. */
+/**
+ * Returns the error that rejects the call, or null if it may proceed. Each call passes the gate
+ * once.
+ */
 export function gateError(
   member: ServedMember,
   call: CallContext,
@@ -41,8 +44,8 @@ export function gateError(
 }
 
 /**
- * Calls back after a read index, for calls that Go's clients do not repeat, and of which nothing has
- * happened yet: where the leader changes meanwhile, the next one is asked.
+ * Calls back after a read index, retrying with the next leader if the leader changes. For calls
+ * that Go clients do not retry and that have had no effect yet.
  */
 export function afterPatientReadIndex(
   member: Pick<ServedMember, "afterReadIndex">,
@@ -58,8 +61,9 @@ export function afterPatientReadIndex(
 }
 
 /**
- * Runs a unary call's work: at once, or, where the caller's token is not known here yet, when this
- * member has applied what the token rests on. The bytes are valid only during the run.
+ * Runs a unary call's work immediately or, if the caller's token is not known locally yet, after
+ * this member has applied the entry that the token depends on. The bytes passed to `run` are valid
+ * only until it returns.
  */
 export function onceKnown(
   member: ServedMember,
@@ -82,7 +86,7 @@ export function onceKnown(
   });
 }
 
-/** The same for a call that answers with a stream. */
+/** Like `onceKnown`, for a call with a streaming response. */
 export function onceKnownStream(
   member: ServedMember,
   call: StreamCall,
@@ -106,8 +110,8 @@ export function onceKnownStream(
 }
 
 /**
- * Ends a call with what its work came to. What is no request's error is a bug or damaged data: it
- * ends the member, wherever it was thrown, in a handler, a callback or behind a promise.
+ * Fails a call with the status for `error`. Anything other than a request error indicates a bug or
+ * corrupt data and stops the member, whether it was thrown in a handler, a callback or a promise.
  */
 export function failCall(
   member: Pick<ServedMember, "fail">,
@@ -124,7 +128,10 @@ export function failCall(
   }
 }
 
-/** The same for calls whose requests come as a stream; grpc-go words a bad message so there. */
+/**
+ * Like `failCall`, for streaming requests, for which grpc-go reports a malformed message
+ * differently.
+ */
 export function failStream(
   member: Pick<ServedMember, "fail">,
   call: StreamCall,
@@ -138,7 +145,9 @@ export function failStream(
   }
 }
 
-/** Registers a handler that gets the decoded request; what it throws becomes the call's status. */
+/**
+ * Registers a handler that receives the decoded request. An exception becomes the call's status.
+ */
 export function unary<Request>(
   routes: GrpcRoutes,
   member: ServedMember,

@@ -1,12 +1,13 @@
 /**
- * The Watch service: one stream carries many watchers. docs/spec/api.md 4.
+ * The Watch service. One stream carries many watchers. docs/spec/api.md 4.
  *
- * The hub decides what a watcher sees; this file turns batches into responses. A batch's events
- * are encoded once for all watchers that share a view, so a delivery is a head of a few bytes and
- * the shared events, joined in the connection's output buffer. A stream whose output buffer is
- * full refuses deliveries until it drains; the hub then catches its watchers up from where they
- * stopped, so a slow reader costs no memory here. While blocked, the stream's requests are not
- * read either, which bounds the answers to them.
+ * The hub decides which events a watcher sees, and this file turns its batches into responses. A
+ * batch's events are encoded once for all watchers that share a view. Each delivery is then a short
+ * prefix plus the shared events, joined in the connection's output buffer.
+ *
+ * When that buffer is full, the stream rejects deliveries until it drains. The hub then catches the
+ * watchers up from where they stopped, so a slow reader uses no memory here. A blocked stream also
+ * stops reading requests, which bounds the responses to them.
  */
 
 import type { TimerHandle, Timers } from "@kvorum/base";
@@ -28,23 +29,29 @@ import type { ServedMember } from "./served-member.ts";
 import { failStream, gateError, streamGate } from "./unary.ts";
 
 const PATH = "/etcdserverpb.Watch/Watch";
-/** Responses at least this much larger than a request may be are split for watchers that ask. */
+/**
+ * Added to the request size limit to get the size at which responses are fragmented, for watchers
+ * that request it.
+ */
 const FRAGMENT_OVERHEAD_BYTES = 512 * 1024;
 /** A header field takes at most 46 bytes, an id field 11, a flag 2. */
 const HEAD_BYTES_MAX = 64;
 const NO_WATCH_ID = -1n;
-/** The client has no credit for more than a few hundred. */
+/**
+ * Maximum number of requests queued for a pending token. The client's flow-control window allows
+ * only a few hundred.
+ */
 const MAX_EARLY_REQUESTS = 20_000;
-/** What an empty key of a request stands for. */
+/** The key that an empty request key is treated as. */
 const FIRST_KEY = new Uint8Array(1);
 
 export interface WatchServiceOptions {
   readonly leaderMonitor: LeaderMonitor;
   readonly endless: EndlessStreams;
   readonly timers: Timers;
-  /** Between progress notifications of an idle watcher, before jitter. */
+  /** The interval between progress notifications for an idle watcher, before jitter. */
   readonly progressNotifyIntervalMs: number;
-  /** A number in [0, 1): the jitter of one stream. */
+  /** Returns a stream's jitter, a number in [0, 1). */
   readonly jitter: () => number;
 }
 
@@ -84,13 +91,13 @@ class WatchStream {
   readonly #member: ServedMember;
   readonly #call: StreamCall;
   readonly #options: WatchServiceOptions;
-  /** The call is over, for whatever reason. */
+  /** Cleans up after the call has finished for any reason. */
   readonly #end: () => void;
   readonly #watchers = new Map<bigint, StreamWatcher>();
   #nextId = 0n;
   #isBlocked = false;
   #isClosed = false;
-  /** Requests that wait for the caller's token to be known; null while nothing does. */
+  /** Requests queued until the caller's token is known, or null if none are waiting. */
   #early: Uint8Array[] | null = null;
   #progressTimer: TimerHandle | null = null;
 
@@ -118,7 +125,7 @@ class WatchStream {
     return this.#isBlocked;
   }
 
-  /** Responses of at least this many bytes are split for those who asked for it. */
+  /** Responses of at least this many bytes are fragmented for watchers that request it. */
   get fragmentBytes(): number {
     return this.#member.maxRequestBytes + FRAGMENT_OVERHEAD_BYTES;
   }
@@ -161,7 +168,10 @@ class WatchStream {
     else this.#handle(bytes);
   }
 
-  /** Who the caller is shows once this member has applied what its token rests on. */
+  /**
+   * Waits for a read index. The caller can be identified only once this member has applied the
+   * entry that its token depends on.
+   */
   #waitForToken(bytes: Uint8Array): void {
     this.#early = [bytes.slice()];
     this.#call.pauseReading();
@@ -195,7 +205,10 @@ class WatchStream {
     this.#end();
   }
 
-  /** Why the caller may not watch this, as Go prints a status; null where it may. */
+  /**
+   * Returns the reason for denying the watch, formatted as a Go gRPC status, or null if it is
+   * permitted.
+   */
   #permissionRefusal(request: etcdserverpb.WatchCreateRequest): string | null {
     const { callers, store } = this.#member;
     try {
@@ -265,7 +278,7 @@ class WatchStream {
     this.respond({ watchId: id, canceled: true });
   }
 
-  /** One answer for the whole stream, and only if every watcher has seen everything. */
+  /** Sends one progress response for the whole stream, but only if every watcher is synced. */
   #progress(): void {
     if (this.#isBlocked || this.#watchers.size === 0) return;
     for (const state of this.#watchers.values()) if (!this.#isSynced(state)) return;
@@ -293,14 +306,17 @@ class WatchStream {
 
 /** One watch id of a stream, and the sink of its watcher. */
 class StreamWatcher implements WatchSink {
-  /** Null once the hub has let go of it (compacted); the id stays in use until it is cancelled. */
+  /**
+   * Null once the hub has dropped the watcher after a compaction. The ID stays in use until it is
+   * cancelled.
+   */
   watcher: Watcher | null = null;
   readonly wantsProgress: boolean;
-  /** No event since the last progress tick. */
+  /** Whether no event was delivered since the last progress tick. */
   isIdle = true;
   readonly #stream: WatchStream;
   readonly #id: bigint;
-  /** Field 2 of a response; empty for id 0. */
+  /** The encoded watch ID (response field 2). Empty for ID 0. */
   readonly #idField: Uint8Array;
   readonly #mayFragment: boolean;
 
@@ -348,7 +364,7 @@ function cancelReasonOf(error: RequestError): string {
 }
 
 const NOTHING = new Uint8Array(0);
-/** Field 7, true. */
+/** The encoded `fragment` flag (field 7) set to true. */
 const FRAGMENT = new Uint8Array([0x38, 1]);
 
 function encodeIdField(id: bigint): Uint8Array {
@@ -361,7 +377,7 @@ function encodeIdField(id: bigint): Uint8Array {
 
 const scratch = new Uint8Array(HEAD_BYTES_MAX);
 
-/** The parts one after the other, valid until the next call. */
+/** Concatenates the parts. The result is valid until the next call. */
 function joinHead(header: Uint8Array, id: Uint8Array, flag: Uint8Array): Uint8Array {
   if (id.length === 0 && flag.length === 0) return header;
   let length = header.length;

@@ -37,7 +37,7 @@ export interface MemberTls {
 /** The TLS settings cannot be used. */
 export class TlsRefused extends Error {
   override readonly name = "TlsRefused";
-  /** The fatal log line that etcd ends with. */
+  /** The fatal log message that etcd exits with. */
   readonly logMessage: "failed to set up TLS" | "listener failed";
 
   constructor(logMessage: TlsRefused["logMessage"], cause: unknown) {
@@ -161,7 +161,7 @@ async function resolveFiles(
   };
 }
 
-/** @throws Error with etcd's text */
+/** @throws Error with etcd's error message */
 function checkFiles(files: TlsFiles): void {
   const { certFile, keyFile, clientCertFile, clientKeyFile } = files;
   if ((certFile === "") !== (keyFile === "")) {

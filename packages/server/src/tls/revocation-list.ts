@@ -1,7 +1,7 @@
 /**
- * The serial numbers that a CRL file takes back, read again when the file changes.
- * docs/spec/peer-protocol.md 11. As in etcd, a match of the serial alone refuses, and nobody checks
- * the list's signature or age: the file is the operator's word.
+ * The serial numbers revoked by a CRL file, reloaded when the file changes.
+ * docs/spec/peer-protocol.md 11. As in etcd, a matching serial number alone rejects a certificate.
+ * The list's signature and age are not checked, because the file is trusted as operator input.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -15,7 +15,7 @@ export class RevocationList {
   #bytes: Buffer | null = null;
   #serials: SerialNumbers | Promise<SerialNumbers> = [];
 
-  /** The file itself is read when it is asked for. */
+  /** The file is read lazily. */
   constructor(path: string, timers: Timers) {
     this.#path = path;
     this.#readFile = watchFile(path);
@@ -23,8 +23,9 @@ export class RevocationList {
   }
 
   /**
-   * The revoked numbers as of now; a promise while the file is being read after a change. Rejects with a TlsInputError where it is no CRL.
-   * @throws TlsInputError where the file cannot be read
+   * Returns the currently revoked serial numbers, or a promise while the file is being parsed after
+   * a change. The promise rejects with a TlsInputError if the file is not a valid CRL.
+   * @throws TlsInputError if the file cannot be read
    */
   serials(): SerialNumbers | Promise<SerialNumbers> {
     const bytes = this.#readFile();
@@ -37,14 +38,14 @@ export class RevocationList {
           if (this.#serials === reading) this.#serials = serials;
         },
         () => {
-          // It stays, and tells everybody who asks.
+          // The rejected promise stays cached and reports the error to every caller.
         },
       );
     }
     return this.#serials;
   }
 
-  /** In slices: a list may be long. */
+  /** Parses the list incrementally, because it may be long. */
   async #read(bytes: Buffer): Promise<SerialNumbers> {
     try {
       const job = revokedSerials(bytes);

@@ -1,9 +1,9 @@
 /**
- * The certificate that a member makes for itself with --auto-tls and --peer-auto-tls: kept in its
- * data directory and used again at the next start. docs/spec/etcd-command.md 8.5.
+ * Generates the self-signed certificate for --auto-tls and --peer-auto-tls. It is stored in the
+ * data directory and reused on restart. docs/spec/etcd-command.md 8.5.
  *
- * Nothing signs it but itself: it hides what is sent from those who only listen, and proves
- * nothing to anybody. The library that makes it is loaded only when one has to be made.
+ * It protects against passive eavesdropping but provides no authentication. The library that
+ * generates it is loaded only when needed.
  */
 
 import { KeyObject, randomBytes, webcrypto } from "node:crypto";
@@ -13,9 +13,9 @@ import { join } from "node:path";
 import type { Logger } from "@kvorum/telemetry";
 
 export interface SelfSignedOptions {
-  /** Made if missing, for its owner alone. */
+  /** Created if missing, accessible only to its owner. */
   readonly directory: string;
-  /** Names or addresses that listeners are reached by. */
+  /** The host names or addresses at which the listeners are reached. */
   readonly hosts: readonly string[];
   readonly validityYears: number;
   readonly nowMs: number;
@@ -31,7 +31,10 @@ const DAY_MS = 86_400_000;
 const DAYS_PER_YEAR = 365;
 const SERIAL_BYTES = 16;
 
-/** The pair of the directory, made first unless both files are there. @throws system errors */
+/**
+ * Returns the certificate and key files in the directory, generating them unless both exist.
+ * @throws system errors
+ */
 export async function selfSignedFiles(options: SelfSignedOptions): Promise<SelfSignedFiles> {
   const { directory, logger } = options;
   const files = { certFile: join(directory, "cert.pem"), keyFile: join(directory, "key.pem") };
@@ -44,7 +47,7 @@ export async function selfSignedFiles(options: SelfSignedOptions): Promise<SelfS
   });
   const { certificate, key } = await selfSignedPair(options);
   writeFileSync(files.certFile, certificate);
-  // Clients of other users may read it; the process's own mask would not let them.
+  // Clients running as other users may need to read it, which the umask would prevent.
   chmodSync(files.certFile, 0o644);
   logger.info("created cert file", { path: files.certFile });
   writeFileSync(files.keyFile, key, { mode: 0o600 });
@@ -52,12 +55,12 @@ export async function selfSignedFiles(options: SelfSignedOptions): Promise<SelfS
   return files;
 }
 
-/** After a power failure a file may be there without its content. */
+/** Whether the file exists and is not empty. A power failure can leave an empty file. */
 function isWritten(path: string): boolean {
   return (statSync(path, { throwIfNoEntry: false })?.size ?? 0) > 0;
 }
 
-/** Both as PEM; the key in the form of Go's programs (SEC 1). */
+/** Generates a certificate and key as PEM. The key is in SEC 1 format, as Go programs write it. */
 export async function selfSignedPair(
   options: Pick<SelfSignedOptions, "hosts" | "validityYears" | "nowMs">,
 ): Promise<{ readonly certificate: string; readonly key: string }> {
@@ -67,7 +70,7 @@ export async function selfSignedPair(
     "sign",
     "verify",
   ]);
-  // Whole seconds: the format has no more.
+  // X.509 times have a resolution of one second.
   const notBefore = Math.floor(options.nowMs / 1000) * 1000;
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(),
@@ -92,7 +95,7 @@ export async function selfSignedPair(
   return { certificate: `${certificate.toString("pem")}\n`, key: String(key) };
 }
 
-/** Positive, and of full length, as some readers want it. */
+/** Returns a random serial number that is positive and of full length, as some parsers require. */
 function serialNumber(): string {
   const bytes = randomBytes(SERIAL_BYTES);
   bytes[0] = (bytes[0]! & 0x7f) | 0x40;

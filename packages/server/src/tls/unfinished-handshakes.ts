@@ -1,9 +1,10 @@
 /**
- * Connections between accept and the end of their TLS handshake. A burst of honest clients may
- * open many at once, so the limits look only at those that have been unfinished for a while, and
- * the slowest one makes room for the new one. docs/spec/reliability.md 8.
+ * Tracks connections from accept until their TLS handshake completes. Legitimate clients may open
+ * many in a burst, so the limits evict only handshakes that have been pending for a while. The
+ * slowest one is evicted for the new one. docs/spec/reliability.md 8.
  *
- * Sockets without an address (Unix) count among all, and not by address.
+ * Sockets without an address (Unix sockets) count toward the total limit but not the per-address
+ * limit.
  */
 
 import type { Socket } from "node:net";
@@ -41,7 +42,7 @@ export class UnfinishedHandshakes {
     else same.add(handshake);
   }
 
-  /** Harmless where the socket is not, or no longer, among them. */
+  /** Removes a socket. Does nothing if it is not tracked. */
   delete(socket: Socket): void {
     const handshake = this.#all.get(socket);
     if (handshake === undefined) return;
@@ -51,7 +52,7 @@ export class UnfinishedHandshakes {
     if (same.size === 0) this.#byAddress.delete(handshake.address);
   }
 
-  /** Who has to go before another one from this address may begin, or null. */
+  /** Returns the socket to evict before another handshake from `address` starts, or null. */
   slowestOver(address: string, nowMs: number): Socket | null {
     const same = address === "" ? undefined : this.#byAddress.get(address);
     let oldest: Handshake | undefined;

@@ -1,7 +1,7 @@
 /**
- * Changes of the v2 API's users and roles, each of them one entry of the log. What a change rests on
- * is read after a read index and compared when it is applied, so that two at once do not undo each
- * other. docs/spec/v2-api.md 10.
+ * Changes to v2 users and roles, each a single log entry. The state that a change depends on is
+ * read after a read index and compared when the entry is applied, so that concurrent changes do not
+ * overwrite each other. See docs/spec/v2-api.md 10.
  */
 
 import { RequestError } from "@kvorum/proto";
@@ -31,7 +31,7 @@ import {
 import type { V2Member } from "./v2-member.ts";
 import type { WriteAdmission } from "./write-admission.ts";
 
-/** The text goes to the client; `status` is the HTTP status. */
+/** An error whose message is sent to the client with the HTTP status `status`. */
 export class AccountError extends Error {
   override readonly name = "AccountError";
   readonly status: number;
@@ -55,7 +55,7 @@ export interface RoleChange {
   readonly revoke: Permissions;
 }
 
-/** How often a change starts over because another one came first. */
+/** Maximum attempts for a change that conflicts with concurrent changes. */
 const MAX_ATTEMPTS = 10;
 
 export interface AccountChangesOptions {
@@ -87,7 +87,7 @@ export class AccountChanges {
     return created;
   }
 
-  /** Whether the user was there before. */
+  /** Whether the user already exists. */
   async hasUser(name: string): Promise<boolean> {
     await this.#readIndex();
     return this.#options.accounts.user(name) !== null;
@@ -197,18 +197,18 @@ export class AccountChanges {
     return hash;
   }
 
-  /** False where it is there already. */
+  /** Returns false if the path already exists. */
   async #create(path: string, value: string): Promise<boolean> {
     const outcome = await this.#propose({ method: "PUT", path, value, previousExists: false });
     return !isFailure(outcome, "keyExists");
   }
 
-  /** False where it is not there. */
+  /** Returns false if the path does not exist. */
   async #delete(path: string): Promise<boolean> {
     return !isFailure(await this.#propose({ method: "DELETE", path }), "keyNotFound");
   }
 
-  /** @param change - gives the new state and what to store of it, from what is there. */
+  /** @param change - computes the new state and its stored encoding from the current state. */
   async #swap<T>(path: string, change: () => readonly [T, string]): Promise<T> {
     for (let attempt = 0; attempt < MAX_ATTEMPTS; attempt++) {
       await this.#readIndex();
@@ -220,7 +220,7 @@ export class AccountChanges {
     throw new RequestError("TooManyRequests");
   }
 
-  /** Go members expect the directories, and the switch, to be there. */
+  /** Creates the directories and the `enabled` key, which Go members expect to exist. */
   async #prepare(): Promise<void> {
     const { keyspace } = this.#options.member.store;
     if (keyspace.valueOf(ENABLED_PATH) !== null) return;
@@ -260,7 +260,10 @@ function refuseRoot(name: string): void {
   if (name === ROOT) throw new AccountError(403, "Cannot modify role root: is root role.");
 }
 
-/** Any other failure is thrown. */
+/**
+ * Whether the outcome is a failure of this kind. Throws any other failure except compareFailed and
+ * keyNotFound.
+ */
 function isFailure(outcome: KeyspaceOutcome, kind: KeyspaceError["kind"]): boolean {
   if (!(outcome instanceof KeyspaceError)) return false;
   if (outcome.kind === kind) return true;

@@ -1,12 +1,12 @@
 /**
- * Users and roles of the v2 API, as they are kept in the keyspace below `/2`, where members of etcd
- * 3.4 have them too. They have nothing to do with those of the v3 API. docs/spec/v2-api.md 10.
+ * Users and roles of the v2 API. They are stored under `/2` in the v2 store, as in etcd 3.4, and
+ * are unrelated to those of the v3 API. See docs/spec/v2-api.md 10.
  */
 
 import { bytesToLatin1, bytesToUtf8, latin1ToBytes, utf8ToBytes } from "@kvorum/base";
 import { ACCOUNTS_ROOT, type Keyspace } from "@kvorum/store";
 
-/** Patterns of keys: a star at the end stands for everything that begins so. */
+/** Key patterns. A trailing `*` matches every key with that prefix. */
 export interface Permissions {
   readonly read: readonly string[] | null;
   readonly write: readonly string[] | null;
@@ -19,7 +19,7 @@ export interface Role {
 
 export interface User {
   readonly user: string;
-  /** bcrypt's text. */
+  /** The bcrypt hash. */
   readonly password: string;
   readonly roles: readonly string[] | null;
 }
@@ -27,9 +27,9 @@ export interface User {
 export const ROOT = "root";
 export const GUEST = "guest";
 const EVERYTHING: Permissions = { read: ["/*"], write: ["/*"] };
-/** Always there, and never changed. */
+/** The root role, which always exists and cannot be modified. */
 export const ROOT_ROLE: Role = { role: ROOT, permissions: EVERYTHING };
-/** Whom requests without a name count as, until somebody says otherwise. */
+/** The default role for anonymous requests, until it is changed. */
 export const OPEN_GUEST_ROLE: Role = { role: GUEST, permissions: EVERYTHING };
 
 export class Accounts {
@@ -43,24 +43,24 @@ export class Accounts {
     return this.#keyspace.valueOf(ENABLED_PATH) === "true";
   }
 
-  /** Ascending. */
+  /** User names in ascending order. */
   get userNames(): readonly string[] {
     return this.#keyspace.namesIn(USERS_PATH).map(textOfBytes);
   }
 
-  /** Ascending, root included. */
+  /** Role names in ascending order, including root. */
   get roleNames(): readonly string[] {
     const stored = this.#keyspace.namesIn(ROLES_PATH).map(textOfBytes);
     return [...new Set([...stored, ROOT])].sort();
   }
 
-  /** Null also for a name that would lead to another record. */
+  /** Returns null if the user does not exist or the name would resolve to another record. */
   user(name: string): User | null {
     if (!isAccountName(name)) return null;
     const record = this.#record(userPath(name));
     if (record === null) return null;
     const roles = stringsOf(record["roles"]);
-    // Whatever is stored, root is root.
+    // The root user has the root role regardless of what is stored.
     const isRoot = name === ROOT && roles?.includes(ROOT) !== true;
     return {
       user: name,
@@ -97,7 +97,10 @@ export const ENABLED_PATH = `${ACCOUNTS_ROOT}/enabled`;
 export const USERS_PATH = `${ACCOUNTS_ROOT}/users`;
 export const ROLES_PATH = `${ACCOUNTS_ROOT}/roles`;
 
-/** Names are parts of paths, and come from requests, certificates and records. */
+/**
+ * Validates a name. Names become path segments, and come from requests, certificates and stored
+ * records.
+ */
 function isAccountName(name: string): boolean {
   return !name.includes("/") && !["", ".", ".."].includes(name);
 }
@@ -110,7 +113,7 @@ export function rolePath(name: string): string {
   return `${ROLES_PATH}/${bytesOfText(name)}`;
 }
 
-/** What is stored of a user; its name and its roles are texts. */
+/** Encodes a user's stored record. The name and roles are Unicode strings. */
 export function encodeUser({ user, password, roles }: User): string {
   return bytesOfText(JSON.stringify({ user, password, roles }));
 }
@@ -119,14 +122,14 @@ export function encodeRole(role: Role): string {
   return bytesOfText(roleJson(role));
 }
 
-/** As in answers, and as it is stored. */
+/** Returns a role's JSON, as used both in responses and in storage. */
 export function roleJson({ role, permissions: { read, write } }: Role): string {
   return JSON.stringify({ role, permissions: { kv: { read, write } } });
 }
 
 type JsonRecord = { readonly [name: string]: unknown };
 
-/** Of anything else: nothing in it. */
+/** Returns the value as a record, or an empty record if it is not an object. */
 export function recordOf(value: unknown): JsonRecord {
   return typeof value === "object" && value !== null ? (value as JsonRecord) : {};
 }

@@ -1,4 +1,7 @@
-/** `/v2/auth`: users, roles and the switch of the v2 API. docs/spec/v2-api.md 10. */
+/**
+ * `/v2/auth`: v2 users and roles, and enabling or disabling authentication. See docs/spec/v2-api.md
+ * 10.
+ */
 
 import { RequestError } from "@kvorum/proto";
 import { memberIdText } from "@kvorum/store";
@@ -27,7 +30,7 @@ export interface AuthApiOptions {
   readonly clusterId: bigint;
 }
 
-/** A request that cannot be read; the text goes to the client with status 400. */
+/** A malformed request. The message is sent to the client with status 400. */
 class BadRequest extends Error {
   override readonly name = "BadRequest";
 }
@@ -124,7 +127,7 @@ export class AuthApi {
     }
     const isUpdate = isMerge || (change.roles.length === 0 && (await changes.hasUser(name)));
     const user = await (isUpdate ? changes.updateUser(change) : changes.createUser(change));
-    // A user that is made together with roles is answered like one that was there.
+    // Creating a user with roles returns the same status as an update.
     const status = isUpdate || change.roles.length > 0 ? 200 : 201;
     answerJson(exchange, status, `${JSON.stringify({ user: user.user, roles: user.roles })}\n`);
   }
@@ -190,7 +193,7 @@ export class AuthApi {
     );
   }
 
-  /** Runs it where the sender has role root, and answers with what it throws. */
+  /** Calls `run` if the sender has the root role, and turns its errors into responses. */
   #asRoot(exchange: HttpExchange, run: () => Promise<void>): void {
     this.#options.access.checkRoot(exchange, (isRoot) => {
       if (!isRoot) {
@@ -209,14 +212,18 @@ export class AuthApi {
   }
 }
 
-/** Those that exist. */
+/** Returns the user's roles, skipping any that do not exist. */
 function rolesOf(accounts: Accounts, user: User): readonly Role[] {
   return (user.roles ?? []).map((name) => accounts.role(name)).filter((role) => role !== null);
 }
 
 const NO_PERMISSIONS: Permissions = { read: null, write: null };
 
-/** Null where the field is missing. @throws JsonTypeError. */
+/**
+ * Returns null if the field is missing.
+ *
+ * @throws JsonTypeError.
+ */
 function permissionsOf(body: JsonRecord, name: string): Permissions | null {
   const field = recordField(body, name);
   if (field === null) return null;

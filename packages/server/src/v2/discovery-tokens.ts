@@ -1,7 +1,7 @@
 /**
- * `/new?size=N`: makes a token at which the members of a new cluster find each other, and answers
- * with the URL for their --discovery. The token is a directory of the v2 API and goes away by itself.
- * docs/spec/v2-api.md 11.
+ * `/new?size=N` creates a discovery token, through which the members of a new cluster find each
+ * other, and returns the URL for their --discovery flag. The token is a v2 directory that expires
+ * automatically. See docs/spec/v2-api.md 11.
  */
 
 import { randomBytes } from "node:crypto";

@@ -1,13 +1,12 @@
 /**
- * Parameters of a request, from its query and from a form in its body, read as Go reads them: the
- * first value of a name counts, and the body's come before the query's. Names and values are byte
- * texts.
+ * Request parameters from the query string and a form body, parsed as Go does: the first value for
+ * a name wins, and the body takes precedence over the query. Names and values are byte strings.
  */
 
 import type { ByteText } from "@kvorum/store";
 import { MAX_FORM_PAIRS } from "./limits.ts";
 
-/** The text says what is wrong, in the words that etcd's users know. */
+/** A form parsing error. The message matches etcd's. */
 export class FormError extends Error {
   override readonly name = "FormError";
 }
@@ -15,20 +14,23 @@ export class FormError extends Error {
 export class Form {
   readonly #values = new Map<ByteText, ByteText>();
 
-  /** @param texts - bodies and queries, the most important first. @throws FormError. */
+  /**
+   * @param texts - bodies and queries, in order of precedence.
+   * @throws FormError.
+   */
   constructor(texts: readonly ByteText[]) {
     const steps = this.#readAll(texts);
     while (steps.next().done !== true);
   }
 
-  /** The same in short steps, for long texts. */
+  /** Like the constructor, but parses incrementally, for long inputs. */
   static *reading(texts: readonly ByteText[]): Generator<void, Form> {
     const form = new Form([]);
     yield* form.#readAll(texts);
     return form;
   }
 
-  /** Undefined where the name is not given. */
+  /** Returns undefined if the parameter is absent. */
   get(name: ByteText): ByteText | undefined {
     return this.#values.get(name);
   }
@@ -63,7 +65,12 @@ export class Form {
   }
 }
 
-/** A plus sign is a blank. One pass over the bytes: a value may be a megabyte. @throws FormError. */
+/**
+ * Percent-decodes the text and turns `+` into a space. It makes a single pass, since a value may be
+ * a megabyte.
+ *
+ * @throws FormError.
+ */
 function* unescapeForm(text: ByteText): Generator<void, ByteText> {
   if (!text.includes("%") && !text.includes("+")) return text;
   const bytes = Buffer.from(text, "latin1");
@@ -88,13 +95,13 @@ function* unescapeForm(text: ByteText): Generator<void, ByteText> {
   return bytes.toString("latin1", 0, length);
 }
 
-/** Unescaped in well below a millisecond. */
+/** Bytes decoded between yield points, which takes well under a millisecond. */
 const STEP_BYTES = 32 * 1024;
 const PERCENT = 0x25;
 const PLUS = 0x2b;
 const BLANK = 0x20;
 
-/** Of a hexadecimal digit; -1 for anything else. */
+/** Returns the value of a hexadecimal digit, or -1 for anything else. */
 function digitOf(byte: number | undefined): number {
   if (byte === undefined) return -1;
   if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;

@@ -1,11 +1,11 @@
 /**
- * Fields of a JSON object as Go reads them into a structure: names match whatever their case, the
- * last one counts, null is as good as nothing, and a value of another type is an error.
+ * Reads JSON object fields as Go unmarshals them into a struct: names are case-insensitive, the
+ * last duplicate wins, null is treated as absent, and a value of the wrong type is an error.
  */
 
 export type JsonRecord = { readonly [name: string]: unknown };
 
-/** A body, or a value in it, that is not what is expected. */
+/** Thrown if a body, or a value in it, has an unexpected type. */
 export class JsonTypeError extends Error {
   override readonly name = "JsonTypeError";
 }
@@ -18,14 +18,22 @@ export function recordOf(value: unknown, what: string): JsonRecord {
   return value as JsonRecord;
 }
 
-/** Empty where it is missing. @throws JsonTypeError. */
+/**
+ * Returns "" if the field is missing.
+ *
+ * @throws JsonTypeError.
+ */
 export function textField(record: JsonRecord, name: string): string {
   const value = fieldOf(record, name) ?? "";
   if (typeof value !== "string") throw new JsonTypeError(`${name} is no string`);
   return value;
 }
 
-/** Null where it is missing. @throws JsonTypeError. */
+/**
+ * Returns null if the field is missing.
+ *
+ * @throws JsonTypeError.
+ */
 export function textsField(record: JsonRecord, name: string): readonly string[] | null {
   const value = fieldOf(record, name);
   if (value === null) return null;
@@ -36,7 +44,11 @@ export function textsField(record: JsonRecord, name: string): readonly string[] 
   });
 }
 
-/** Null where it is missing. @throws JsonTypeError. */
+/**
+ * Returns null if the field is missing.
+ *
+ * @throws JsonTypeError.
+ */
 export function recordField(record: JsonRecord, name: string): JsonRecord | null {
   const value = fieldOf(record, name);
   return value === null ? null : recordOf(value, name);

@@ -1,6 +1,6 @@
 /**
- * Errors of `/v2/keys`: numbers, messages and HTTP statuses. Those that the keyspace gives are in
- * the store; these come from reading the request, from its sender's rights, and from the cluster.
+ * Errors of `/v2/keys`, with their codes, messages and HTTP statuses. The store defines the v2
+ * store's own errors; these arise from request parsing, authorization and the cluster. See
  * docs/spec/v2-api.md 8.
  */
 
@@ -44,7 +44,7 @@ export const limitStatuses: { readonly [Code in ErrorCode]?: number } = {
   V2StoreFull: 507,
 };
 
-/** A request that is refused before the keyspace sees it. */
+/** Thrown for a request that is rejected before it reaches the v2 store. */
 export class KeyRequestError extends Error {
   override readonly name = "KeyRequestError";
   readonly kind: keyof typeof requestErrors;
@@ -77,7 +77,7 @@ export function answerKeyError(
   }
 }
 
-/** Paths are shown as users know them. */
+/** Strips the internal root prefix, so that paths appear as users know them. */
 function causeOf(reason: ByteText): ByteText {
   return reason.startsWith(USER_ROOT) ? reason.slice(USER_ROOT.length) : reason;
 }

@@ -1,6 +1,6 @@
 /**
- * What a request to `/v2/keys` asks for. All parameters are checked, also those that its method does
- * not use, in a fixed order: the first that is wrong is the one that is told. docs/spec/v2-api.md 2.
+ * Parses a request to `/v2/keys`. All parameters are validated in a fixed order, including those
+ * that the method does not use, and the first invalid one is reported. See docs/spec/v2-api.md 2.
  */
 
 import { type ByteText, cleanPath, type KeyspaceRequest, USER_ROOT } from "@kvorum/store";
@@ -9,29 +9,29 @@ import { KeyRequestError } from "./key-errors.ts";
 import { MAX_KEY_PARTS } from "./limits.ts";
 
 export interface KeyRequest {
-  /** In the tree, the root of the users' keys included. */
+  /** The full path in the v2 store, including the root of the user keys. */
   readonly path: ByteText;
   readonly isRecursive: boolean;
   readonly isSorted: boolean;
   readonly isQuorum: boolean;
   readonly isWatch: boolean;
   readonly isStream: boolean;
-  /** 0: from now on. */
+  /** The index to watch from; 0 means from now. */
   readonly waitIndex: number;
-  /** The answer to a write names the action alone. */
+  /** Whether the response to a write contains only the action. */
   readonly isBrief: boolean;
-  /** The entry that a write becomes; null for reads. */
+  /** The log entry for a write; null for reads. */
   readonly change: KeyspaceRequest | null;
 }
 
 const NANOS_PER_SECOND = 1_000_000_000n;
-/** What an entry can hold: the year 2262. */
+/** The latest expiration that an entry can store, in the year 2262. */
 const LATEST_EXPIRATION = 2n ** 63n - 1n;
 
 /**
  * @param options.key - the path below `/v2/keys`, unescaped.
- * @param options.form - of the body, if that is one, and the query.
- * @param options.now - the wall clock in Unix nanoseconds, from which TTLs count.
+ * @param options.form - the parameters from the query and any form body.
+ * @param options.now - the wall clock in Unix nanoseconds, from which TTLs are measured.
  * @throws KeyRequestError.
  */
 export function readKeyRequest(options: {
@@ -67,7 +67,7 @@ export function readKeyRequest(options: {
     }
     if (ttl === null) throw new KeyRequestError("refreshTtlRequired", "No TTL value set");
   }
-  // Clean first: no `..` leads out of the users' keys.
+  // Clean the key first, so that `..` cannot escape the user keys.
   const path = cleanPath(USER_ROOT + cleanPath(options.key));
   if (path.split("/").length > MAX_KEY_PARTS) {
     throw new KeyRequestError("invalidField", `a key has at most ${MAX_KEY_PARTS} parts`);
@@ -81,7 +81,7 @@ export function readKeyRequest(options: {
     isStream,
     isBrief,
     isQuorum: isQuorum && method === "GET",
-    // An index beyond what is counted exactly never comes.
+    // Precision loss is harmless, since such a large index is never reached.
     waitIndex: Number(waitIndex),
     change: isRead
       ? null
@@ -133,7 +133,7 @@ function refuse(kind: ConstructorParameters<typeof KeyRequestError>[0], reason: 
   throw new KeyRequestError(kind, reason);
 }
 
-/** Null for text that is no unsigned 64-bit number. */
+/** Returns null if the text is not an unsigned 64-bit integer. */
 function numberOf(text: ByteText): bigint | null {
   if (!/^[0-9]{1,20}$/.test(text)) return null;
   const value = BigInt(text);

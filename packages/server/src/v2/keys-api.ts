@@ -1,6 +1,6 @@
 /**
- * `/v2/keys`: reads from this member's state, through the leader with `quorum=true`; writes through
- * the log; watches. docs/spec/v2-api.md 2 to 8.
+ * `/v2/keys`: reads, writes and watches. Reads are served from this member's state, via the leader
+ * if `quorum=true`. Writes go through the Raft log. See docs/spec/v2-api.md 2 to 8.
  */
 
 import { bytesToLatin1, type Scheduler, type Timers, WorkQueue } from "@kvorum/base";
@@ -42,9 +42,9 @@ export interface KeysApiOptions {
 
 export class KeysApi {
   readonly #options: KeysApiOptions;
-  /** Watches that wait, for the end of the member. */
+  /** Open watches, tracked so that they can be closed at shutdown. */
   readonly #watches = new Set<WatchAnswer>();
-  /** The last event that was delivered, for all its watchers. */
+  /** The rendering of the last delivered event, cached for all its watchers. */
   #delivered: { readonly event: KeyspaceEvent; readonly texts: readonly string[] } | null = null;
 
   readonly #deliveries: WorkQueue<Delivery>;
@@ -73,7 +73,7 @@ export class KeysApi {
     });
   }
 
-  /** Ends what waits: clients ask again, elsewhere. */
+  /** Closes all open watches, so that clients retry on another member. */
   close(): void {
     for (const watch of this.#watches) watch.end();
   }
@@ -204,7 +204,7 @@ export class KeysApi {
     for (const [name, value] of this.#headers()) exchange.setHeader(name, value);
   }
 
-  /** Of answers that are no error, as of now. */
+  /** Returns the current headers for a successful response. */
   #headers(): readonly (readonly [name: string, value: string])[] {
     const { member } = this.#options;
     const { committedIndex, term } = member.status();

@@ -1,7 +1,7 @@
 /**
- * A long listing, or an event with long values, as an answer. It is rendered between other work, and
- * whole before the answer begins, which tells its length first; then it goes out as fast as the client
- * reads.
+ * Sends a long listing, or an event with long values, as a response. It is rendered incrementally,
+ * and in full before the response starts, so that Content-Length is known. It is then sent as fast
+ * as the client reads.
  */
 
 import type { Timers } from "@kvorum/base";
@@ -15,17 +15,20 @@ import type { V2Member } from "./v2-member.ts";
 export interface ListingAnswerOptions {
   readonly jobs: V2Member["jobs"];
   readonly timers: Timers;
-  /** 200 unless given. */
+  /** The HTTP status. Defaults to 200. */
   readonly status?: number;
-  /** Null: the answer is short. Otherwise all pieces are written by its last step. */
+  /**
+   * Returns null if the response is short, or else a generator that has written all chunks by its
+   * last step.
+   */
   readonly render: (write: (piece: string) => void) => Generator<void, void> | null;
-  /** Asked once, at the moment that the listing shows. */
+  /** Returns the headers. Called once, at the point in time that the listing reflects. */
   readonly headers: () => readonly (readonly [name: string, value: string])[];
   /** Whether there is memory for the next chunk. If not, the request fails. Defaults to true. */
   readonly admits?: (sizeBytes: number) => boolean;
 }
 
-/** False where the answer is short: then nothing is answered. */
+/** Sends the response if it is long. Returns false without responding if it is short. */
 export function answerListing(exchange: HttpExchange, options: ListingAnswerOptions): boolean {
   const pieces: string[] = [];
   let sizeBytes = 0;
@@ -65,7 +68,7 @@ function send(
   { status, timers }: { readonly status: number; readonly timers: Timers },
 ): void {
   const stall = new OutputStall({ exchange, timers, limitMs: OUTPUT_STALL_MS });
-  // Those that are sent are let go.
+  // Reverse so that pop() releases each chunk once it is sent.
   pieces.reverse();
   const sendMore = (): void => {
     for (let piece = pieces.pop(); piece !== undefined; piece = pieces.pop()) {

@@ -7,7 +7,7 @@ import type { Access } from "./access.ts";
 import { recordOf, textField } from "./json-fields.ts";
 import { answerMessage } from "./plain.ts";
 
-/** The names that etcd 2 has for levels. */
+/** The log level names of etcd 2. */
 const levels: ReadonlyMap<string, LogLevel> = new Map([
   ["CRITICAL", "fatal"],
   ["ERROR", "error"],
@@ -25,7 +25,7 @@ export interface LogLevelOptions {
   readonly logger: { level: LogLevel };
 }
 
-/** The method is PUT. */
+/** Handles a PUT request. */
 export function answerLogLevel(exchange: HttpExchange, options: LogLevelOptions): void {
   const { access, bodies, logger } = options;
   bodies.read(exchange, (body) =>

@@ -62,7 +62,7 @@ export class MembersApi {
     });
   }
 
-  /** All client URLs. */
+  /** Responds with all members' client URLs. */
   handleMachines(exchange: HttpExchange): void {
     if (!allowsMethod(exchange, ["GET", "HEAD"])) return;
     const { list } = this.#options.member.store.members;
@@ -97,7 +97,7 @@ export class MembersApi {
       nodeId: id,
       context: encodeConfChangeContext({ member: added, isPromote: false }),
     };
-    // An URL that is taken is told before the health of the cluster.
+    // A URL conflict is reported in preference to an unhealthy cluster.
     const isTaken = member.store.members.list.some((other) =>
       other.peerUrls.some((url) => peerUrls.includes(url)),
     );

@@ -1,9 +1,9 @@
-/** Answers that the parts of the v2 API have in common. */
+/** Response helpers shared across the v2 API. */
 
 import type { HttpExchange } from "../http/exchange.ts";
 import { plainError } from "../http/plain-answer.ts";
 
-/** True when the method is one of these; otherwise the request is answered with 405. */
+/** Returns true if the request's method is in `methods`; otherwise responds with 405. */
 export function allowsMethod(exchange: HttpExchange, methods: readonly string[]): boolean {
   if (methods.includes(exchange.method)) return true;
   exchange.setHeader("Allow", methods.join(","));
@@ -16,7 +16,7 @@ export function answerJson(exchange: HttpExchange, status: number, body: string)
   exchange.respond(status, body);
 }
 
-/** Errors of everything but `/v2/keys`. */
+/** Sends an error in the format used by every route except `/v2/keys`. */
 export function answerMessage(exchange: HttpExchange, status: number, message: string): void {
   answerJson(exchange, status, JSON.stringify({ message }));
 }

@@ -1,4 +1,4 @@
-/** `/v2/stats`: this member, its followers, and the counters of its keyspace. */
+/** `/v2/stats`: statistics for this member, its followers and its v2 store. */
 
 import { formatDuration } from "@kvorum/base";
 import type { AppendStatistics, AppendTraffic } from "@kvorum/member";
@@ -14,13 +14,13 @@ export interface StatsApiOptions {
   readonly appends: AppendStatistics;
 }
 
-/** A follower without an answer yet has this as its shortest time, as in etcd. */
+/** The minimum latency reported for a follower that has not responded yet, as in etcd. */
 const NO_MINIMUM = 2 ** 63;
 
 export class StatsApi {
   readonly #options: StatsApiOptions;
   readonly #startedMs: number;
-  /** Who leads, and since when this member knows. */
+  /** The current leader, and when this member learned of it. */
   #leader = { id: 0n, sinceMs: 0 };
 
   constructor(options: StatsApiOptions) {
@@ -35,7 +35,7 @@ export class StatsApi {
     else if (allowsMethod(exchange, ["GET"])) answer.call(this, exchange);
   }
 
-  /** Remembers who leads now. */
+  /** Records the current leader. */
   noteLeader(): void {
     const { member } = this.#options;
     const { leaderId } = member.status();
@@ -122,7 +122,7 @@ export class StatsApi {
   }
 }
 
-/** Left out while there is no traffic. */
+/** Returns the rate fields, which are omitted while there is no traffic. */
 function ratesOf(direction: string, traffic: AppendTraffic, nowMs: number): object {
   const { messagesPerSecond, bytesPerSecond } = traffic.rate(nowMs);
   if (messagesPerSecond === 0) return {};

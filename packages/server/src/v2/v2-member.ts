@@ -1,4 +1,4 @@
-/** What the v2 API needs of a member. */
+/** The member interface that the v2 API depends on. */
 
 import type { RequestError } from "@kvorum/proto";
 import type { KeyspaceOutcome, KeyspaceRequest } from "@kvorum/store";
@@ -26,7 +26,7 @@ export interface V2Member
   readonly clusterId: bigint;
   /** How long a request may wait for the cluster. */
   readonly requestTimeoutMs: number;
-  /** Long work in short slices. */
+  /** Runs long jobs incrementally. */
   readonly jobs: { readonly run: RunSliced };
   /** Proposes a v2 request and calls back once. It checks no limits; see WriteAdmission. */
   proposeKeyspace(

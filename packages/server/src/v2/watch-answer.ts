@@ -1,7 +1,7 @@
 /**
- * A watch on keys of the v2 API as an answer without an end, or with one after the first event. The
- * head goes out at once. A client that does not read its events loses the stream: it asks again,
- * from the index after the last one it has seen.
+ * The response to a v2 watch, which either streams indefinitely or ends after the first event.
+ * Headers are sent immediately. If a client does not read its events, the stream is closed, and the
+ * client must watch again from the index after the last one it saw.
  */
 
 import type { WorkQueue } from "@kvorum/base";
@@ -16,7 +16,7 @@ export interface WatchAnswerOptions {
   readonly path: ByteText;
   readonly isRecursive: boolean;
   readonly isStream: boolean;
-  /** The texts of an event, after some steps where it is long. */
+  /** Renders an event as strings, incrementally if it is long. */
   readonly render: (event: KeyspaceEvent) => readonly string[] | Generator<void, readonly string[]>;
   /** Shared by all watchers, since one change can have ten thousand of them. */
   readonly queue: WorkQueue<Delivery>;
@@ -29,7 +29,7 @@ export class WatchAnswer implements KeyspaceWatch {
   readonly isStream: boolean;
   readonly #exchange: HttpExchange;
   readonly #options: WatchAnswerOptions;
-  /** Events that are not written yet, and those that were while the client took nothing. */
+  /** Counts of events not yet written, and of events written while the client was not reading. */
   #queuedCount = 0;
   #waitingCount = 0;
   #cancel: (() => void) | null = null;
@@ -44,8 +44,8 @@ export class WatchAnswer implements KeyspaceWatch {
   }
 
   /**
-   * @param setHeaders - called once it is certain that the watch is accepted.
-   * @throws KeyspaceError indexCleared; nothing is answered then.
+   * @param setHeaders - called once the watch is certain to be accepted.
+   * @throws KeyspaceError indexCleared, in which case no response is sent.
    */
   start(keyspace: Keyspace, sinceIndex: number, setHeaders: () => void): void {
     const cancel = keyspace.watch(this, sinceIndex);
@@ -59,7 +59,10 @@ export class WatchAnswer implements KeyspaceWatch {
     this.#exchange.begin(200);
   }
 
-  /** What is replayed comes in one go; only live events can be too many. */
+  /**
+   * Queues an event. Replayed events arrive all together, so the queue limit applies only to live
+   * events.
+   */
   deliver(event: KeyspaceEvent): void {
     if (this.#cancel !== null && this.#queuedCount >= MAX_WAITING_EVENTS) {
       this.end();
@@ -78,7 +81,7 @@ export class WatchAnswer implements KeyspaceWatch {
     queue.post();
   }
 
-  /** In one go: an end must not come in the middle of an event. */
+  /** Writes an event without yielding, so that the response cannot end in the middle of it. */
   #writeNow(texts: readonly string[]): void {
     this.#queuedCount--;
     if (this.#isOver) return;

@@ -1,7 +1,7 @@
 /**
- * The door that the store sees (declared there as `Backend`, met here structurally) and what the
- * member needs beside it: when a commit is durable, when the engine has failed, and a stable view
- * for snapshots.
+ * The backend interface. It structurally satisfies the `Backend` that the store declares, and adds
+ * what the member needs: commit durability, notification of LMDB failures, and stable views for
+ * snapshots.
  */
 
 import type { StorageError } from "../errors.ts";
@@ -14,112 +14,124 @@ export interface ScanRange {
   readonly end: Uint8Array | null;
 }
 
-/** Returns false to stop. The views are valid only during the visit. */
+/** Scan callback; returns false to stop. `key` and `value` are valid only during the call. */
 export type Visit = (key: Uint8Array, value: Uint8Array) => boolean;
 
 export interface AppliedMarker {
   readonly index: number;
   readonly term: number;
-  /** The JSON of meta/confState, or null where it did not change. */
+  /** The JSON for meta/confState, or null if it is unchanged. */
   readonly confState: Uint8Array | null;
 }
 
-/** A view of the last commit that stays as it is while writes go on. Must be closed. */
+/** A snapshot of the last commit, unaffected by later writes. Must be closed. */
 export interface BackendView {
-  /** The applied index of the commit that is seen. */
+  /** The applied index of the commit that this view shows. */
   readonly appliedIndex: number;
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined;
   scan(bucket: BucketName, range: ScanRange, visit: Visit): void;
-  /** The number of records that the engine believes to have. */
+  /** The bucket's record count according to LMDB's statistics. */
   count(bucket: BucketName): number;
   close(): void;
 }
 
-/** The records of revisions as one commit left them. Must be closed. */
+/** A snapshot of the revision records at one commit. Must be closed. */
 export interface RevisionsView {
-  /** The record of a put; a view until the next call. Undefined where there is none. */
+  /**
+   * Returns the put record, or undefined if there is none. The bytes are valid until the next call.
+   */
   getRevision(main: number, sub: number): Uint8Array | undefined;
-  /** Where many records are copied faster than `getRevision` gives them one by one. */
+  /** Present if bulk copying is faster than calling `getRevision` for each record. */
   readonly copies?: RecordCopies;
   close(): void;
 }
 
-/** Copies records one behind the other, and checks them together. */
+/** Copies records consecutively and verifies their checksums in bulk. */
 export interface RecordCopies {
-  /** The length of the record, which the next call copies; -1: there is none. */
+  /** Looks up a record for `copyFound`. Returns its length, or -1 if it does not exist. */
   find(main: number, sub: number): number;
-  /** Copies what was found to `target[at...]`. What lies before it must not change any more. */
+  /**
+   * Copies the record just found to `target[at...]`. The bytes before `at` must not change
+   * afterwards.
+   */
   copyFound(target: Uint8Array, at: number): void;
   /** Whether all copies since the last call match their checksums. */
   areRight(): boolean;
 }
 
-/** The store's file, for the threads of this process. It keeps its name until it is released. */
+/**
+ * The store's file, for use by other threads of this process. Its path stays valid until `release`.
+ */
 export interface LentFile {
   readonly path: string;
   release(): void;
 }
 
 export interface Backend {
-  /** Sees the open batch. The view is valid until the next call on the backend. */
+  /**
+   * Reads a value, including changes in the open batch. The bytes are valid until the next backend
+   * call.
+   */
   get(bucket: BucketName, key: Uint8Array): Uint8Array | undefined;
-  /** Into the open batch, which keeps both arrays. */
+  /** Adds a put to the open batch, which retains both arrays. */
   put(bucket: BucketName, key: Uint8Array, value: Uint8Array): void;
   delete(bucket: BucketName, key: Uint8Array): void;
-  /** Ascending byte order, the open batch included. The backend must not be called in a visit. */
+  /** Scans in ascending byte order, including the open batch. `visit` must not call the backend. */
   scan(bucket: BucketName, range: ScanRange, visit: Visit): void;
   /** The put or tombstone record of bucket `key` at the revision. */
   getRevision(main: number, sub: number): Uint8Array | undefined;
-  /** Into bucket `key`; keeps `value`. */
+  /** Puts a record into the `key` bucket. Retains `value`. */
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
   /** Written into the same transaction as everything put so far. */
   setApplied(marker: AppliedMarker): void;
-  /** Ends the batch: it becomes one transaction. */
+  /** Closes the open batch and commits it as one transaction. */
   commit(): void;
   /**
-   * What follows is part of an entry: no batch ends before `releaseCommits`, whoever asks for it
-   * then has to wait. A backend that is closed meanwhile forgets the open batch.
+   * Defers commits until `releaseCommits`, so that an entry is not split across batches. If the
+   * backend is closed in the meantime, it discards the open batch.
    */
   holdCommits(): void;
   releaseCommits(): void;
   /**
-   * For the end by an error, which may have come in the middle of an entry: the open batch is never
-   * committed, also not by `close`, and whoever waits for it hears an error. Never throws.
+   * Abandons the open batch after a fatal error, which may have interrupted an entry. The batch is
+   * never committed, even by `close`, and callers waiting for it receive an error. Never throws.
    */
   giveUpBatch(): void;
   readonly pendingOperations: number;
-  /** How many commits became durable, and how long the last one took, in milliseconds. */
+  /** The number of durable commits, and the duration of the last one in milliseconds. */
   readonly commitsCount: number;
   readonly lastCommitMs: number;
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;
-  /** Gives unused space back; resolves when done. Reads and writes go on meanwhile. */
+  /** Reclaims unused space and resolves when done. Reads and writes continue concurrently. */
   defragment(): Promise<void>;
   /** Commits what is pending and closes; resolves when that is done. */
   close(): Promise<void>;
 
   /** Bytes of the keys and values in batches that are not durable yet. */
   readonly pendingBytes: number;
-  /** The applied index of the last durable commit: the log is needed above it. 0 at first. */
+  /**
+   * The applied index of the last durable commit, initially 0. Log entries above it must be kept.
+   */
   readonly durableAppliedIndex: number;
   /**
-   * Commits, and calls back when everything up to this call is durable, or with the error that
-   * ended the backend. Never calls back before it has returned.
+   * Commits, then calls back once all earlier writes are durable, or with the backend's fatal
+   * error. Never calls back synchronously.
    */
   flush(callback: (error: StorageError | null) => void): void;
   /**
-   * Takes a built store as its content, durably, in place of all that it holds and of the open
-   * batch: after the leader's snapshot. `done` is called when the new content is what reads see,
-   * before anything else runs; never before the call has returned. Views of the old content stay
-   * readable. With an error the backend has ended.
+   * Durably replaces the backend's contents and open batch with a store built from the leader's
+   * snapshot. `done` is called as soon as reads see the new contents, before any other code runs,
+   * but never synchronously. Existing views of the old contents stay readable. An error is fatal to
+   * the backend.
    */
   replace(built: BuiltStore, done: (error: StorageError | null) => void): void;
   /** A view of what the last flush made durable. */
   openView(): BackendView;
 
   /**
-   * The least revision whose record is not committed yet, Infinity where there is none: whoever
-   * reads the committed ones, by `openRevisions` or from the lent file, may not see it.
+   * The lowest revision whose record is uncommitted, or Infinity if there is none. Readers that use
+   * `openRevisions` or the lent file may not see that record.
    */
   readonly firstPendingRevision: number;
   openRevisions(): RevisionsView;
@@ -129,7 +141,7 @@ export interface Backend {
 
 export interface ImportResult {
   readonly pairsCount: number;
-  /** Buckets that etcd does not have; they are left out. */
+  /** Buckets that are not in etcd's schema. They are skipped. */
   readonly unknownBuckets: readonly string[];
   readonly appliedIndex: number;
   /** CRC-32C over the keys and values of each bucket, as they were read. */
@@ -137,30 +149,36 @@ export interface ImportResult {
 }
 
 /**
- * Looks at a store that was built, and may change it, before it can take anybody's place. What it
- * throws ends the building without a trace; what it writes is durable with the rest.
+ * A hook that inspects and may modify a newly built store before it is installed. If it throws, the
+ * build is aborted and cleaned up. Its writes become durable with the rest of the store.
  */
 export type Amendment = (backend: Backend, imported: ImportResult) => void | Promise<void>;
 
-/** A store made from a bbolt file, not yet in its place. */
+/** A store built from a bbolt file but not yet installed. */
 export interface BuiltStore extends ImportResult {
-  /** Path of the engine's file, or the content of a backend in memory. */
+  /** The path of the LMDB file, or an in-memory backend. */
   readonly content: string | Backend;
   /**
-   * Takes the place of the store in the directory, durably. No backend may be open on it: the
-   * engine keeps its locks by path.
+   * Durably replaces the store in the directory. No backend may have that store open, because LMDB
+   * tracks its locks by path.
    */
   install(): void;
   discard(): void;
 }
 
-/** A store at one commit, as a file. Writes to the store go on meanwhile. */
+/** The store at one commit, readable as a file while writes to the store continue. */
 export interface StoreCopy {
   readonly sizeBytes: number;
-  /** Of the same content; its user closes it, sooner than the copy. */
+  /** A view of the same contents. The caller must close it before closing the copy. */
   readonly view: BackendView;
-  /** Fewer bytes than `length` only at the end. @throws StorageError */
+  /**
+   * Returns fewer than `length` bytes only at the end of the file.
+   * @throws StorageError
+   */
   read(offset: number, length: number): Uint8Array;
-  /** Until then the store's file may grow. If it grows too much, `read` fails. */
+  /**
+   * Releases the copy. While it is open the store's file may grow, and `read` fails if it grows too
+   * much.
+   */
   close(): void;
 }

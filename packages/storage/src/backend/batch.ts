@@ -1,9 +1,10 @@
 /**
- * One open (or in-flight) batch of changes, readable before its commit.
+ * An open or in-flight batch of changes, readable before it is committed.
  *
- * Revision records nearly always arrive in ascending order, so they have a list of their own. All other
- * changes, among them deletions of revisions by a compaction, live in a map for each bucket, keyed by the
- * latin1 form of the key; for bucket `key` the map wins over the list. A null value is a deletion.
+ * Revision records almost always arrive in ascending order, so they are kept in a dedicated list.
+ * All other changes, including revisions deleted by compaction, are kept in per-bucket maps keyed
+ * by the latin1 encoding of the key. For the `key` bucket, the map takes precedence over the list.
+ * A null value is a deletion.
  */
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
@@ -21,27 +22,27 @@ import {
 import { metaKeys } from "./meta-keys.ts";
 import { RevisionRecords } from "./revision-records.ts";
 
-/** What a cursor stands on. */
+/** The entry at a cursor's position. */
 export interface BatchCursor {
   readonly key: Uint8Array;
-  /** Null: the key is deleted. */
+  /** Null if the key is deleted. */
   readonly value: Uint8Array | null;
 }
 
 type Changes = Map<string, Uint8Array | null>;
 
-/** Estimated cost of one change beside its bytes: array slots, views, map entries. */
+/** Estimated memory overhead per change: array slots, views and map entries. */
 const OPERATION_BYTES = 64;
 
 export class Batch {
-  /** Changes, each put and delete counted. */
+  /** Number of puts and deletes. */
   operations = 0;
   bytes = 0;
   appliedIndex = 0;
   appliedTerm = 0;
   confState: Uint8Array | null = null;
   hasMarker = false;
-  /** The least main revision put; Infinity where there is none. */
+  /** The lowest main revision put, or Infinity if there is none. */
   firstRevision = Number.POSITIVE_INFINITY;
 
   readonly revisions = new RevisionRecords();
@@ -65,7 +66,9 @@ export class Batch {
     if (marker.confState !== null) this.confState = marker.confState;
   }
 
-  /** What the marker is in bucket `meta`: keys and values, for whoever ends the batch. */
+  /**
+   * Encodes the applied marker as key-value pairs, to be written to the `meta` bucket on commit.
+   */
   markerRecords(): (readonly [Uint8Array, Uint8Array])[] {
     if (!this.hasMarker) return [];
     const records: (readonly [Uint8Array, Uint8Array])[] = [
@@ -108,7 +111,7 @@ export class Batch {
     this.#change(bucket, key, null);
   }
 
-  /** Undefined: the batch does not touch the key. Null: it deletes it. */
+  /** Returns undefined if the batch does not change the key, and null if it deletes the key. */
   get(bucket: BucketName, key: Uint8Array): Uint8Array | null | undefined {
     const changes = this.#changes[bucket];
     if (changes.size > 0) {
@@ -123,7 +126,7 @@ export class Batch {
     );
   }
 
-  /** The put record of the revision, else its tombstone. */
+  /** Returns the revision's put record, or else its tombstone. */
   getRevision(main: number, sub: number): Uint8Array | null | undefined {
     const { revisions } = this;
     const exceptions = this.#changes.key;
@@ -133,7 +136,7 @@ export class Batch {
       const asPut = exceptions.get(bytesToLatin1(scratch, 0, REVISION_KEY_BYTES));
       if (asPut) return asPut;
       if (asTombstone) return asTombstone;
-      // A deletion of one form says nothing about a record of the other form further down.
+      // Deleting the put key does not hide a tombstone record in a lower layer, or vice versa.
       const put = asPut === null ? undefined : revisions.find(main, sub, false);
       if (put !== undefined) return put;
       const tombstone = asTombstone === null ? undefined : revisions.find(main, sub, true);
@@ -143,10 +146,10 @@ export class Batch {
     return revisions.find(main, sub, false) ?? revisions.find(main, sub, true);
   }
 
-  /** The changes of a bucket from `start` on, in ascending order. */
+  /** Iterates over a bucket's changes in ascending key order, starting at `start`. */
   *cursor(bucket: BucketName, start: Uint8Array): Generator<BatchCursor, void, void> {
     const keys = this.#sortedKeys(bucket);
-    // What is added meanwhile is not visited.
+    // Keys added during the iteration are not visited.
     const { length } = keys;
     const changes = this.#changes[bucket];
     let at = lowerBound(keys, bytesToLatin1(start));
@@ -173,7 +176,7 @@ export class Batch {
     const text = bytesToLatin1(key);
     const sorted = this.#sorted[bucket];
     if (sorted !== undefined && !changes.has(text)) {
-      // A compaction scans and deletes by turns, in ascending order: it must not sort all anew each time.
+      // Compaction alternates scans and deletes in ascending order, so avoid re-sorting each time.
       if (text > (sorted.at(-1) ?? "")) sorted.push(text);
       else delete this.#sorted[bucket];
     }
@@ -184,7 +187,7 @@ export class Batch {
     return (this.#sorted[bucket] ??= [...this.#changes[bucket].keys()].sort());
   }
 
-  /** The first position whose key may be at or behind `start`. */
+  /** Returns the position of the first revision record whose key is at or after `start`. */
   #firstRevision(start: string): number {
     let low = 0;
     let high = this.revisions.count;
@@ -208,7 +211,7 @@ export class Batch {
   }
 }
 
-/** A Buffer, since those become strings fastest. */
+/** A Buffer, because it is the fastest to convert to a string. */
 const scratch: Uint8Array = Buffer.alloc(TOMBSTONE_KEY_BYTES);
 
 function lowerBound(sorted: readonly string[], key: string): number {

@@ -1,11 +1,13 @@
 /**
- * The buckets of etcd's schema (docs/spec/disk-format.md 6) and `kvorum` for what only we keep,
- * and the byte form of revision keys: main (8, BE) `_` sub (8, BE), then `t` for a tombstone.
+ * The buckets of etcd's schema (docs/spec/disk-format.md 6), plus `kvorum` for Kvorum-only data.
+ * Also the encoding of revision keys: main (8, BE) `_` sub (8, BE), then `t` for a tombstone.
  */
 
 import { assert } from "@kvorum/base";
 
-/** In name order, which the status hash of a saved database follows; `kvorum` comes last. */
+/**
+ * Sorted by name, the order that the snapshot status hash uses, except that `kvorum` comes last.
+ */
 export const bucketNames = [
   "alarm",
   "auth",
@@ -36,7 +38,7 @@ export function writeRevisionKey(
   return putRevisionKey(target, revision.main, revision.sub, revision.tombstone);
 }
 
-/** The same without an options object, for the hot path. */
+/** Like `writeRevisionKey`, but without an options object, for the hot path. */
 export function putRevisionKey(
   target: Uint8Array,
   main: number,
@@ -51,7 +53,7 @@ export function putRevisionKey(
   return TOMBSTONE_KEY_BYTES;
 }
 
-/** A key of its own, not shared with anything. */
+/** Returns the revision key in a newly allocated array. */
 export function revisionKey(revision: {
   main: number;
   sub: number;
@@ -62,7 +64,7 @@ export function revisionKey(revision: {
   return key;
 }
 
-/** Whether the bytes have the form of a revision key with counters in the safe range. */
+/** Whether the bytes are a well-formed revision key whose counters are safe integers. */
 export function isRevisionKey(key: Uint8Array): boolean {
   const isTombstone = key.length === TOMBSTONE_KEY_BYTES && key[17] === TOMBSTONE_MARK;
   return (

@@ -1,17 +1,17 @@
 /**
- * Checks copies of stored records that lie one behind the other, with short fields of the caller
- * between them, in one go: from the checksums of the records follows that of all bytes together. A
- * call into native code for each record costs more than the checksum.
+ * Verifies consecutive copies of stored records in one pass, even with short caller-written fields
+ * between them. The checksum of the whole run is derived from the records' checksums. A native call
+ * per record would cost more than computing the checksum.
  */
 
 import { carryCrc32c, crc32cRange, EMPTY_BYTES } from "@kvorum/base";
 import { fastCrc32cRange } from "../checksum.ts";
 
-/** Where more lies between two copies, the second begins a run of its own. */
+/** A larger gap between two copies starts a new run. */
 const GAP_BYTES = 32;
 
 export class CheckedCopies {
-  /** The run: the copies that lie together, and what their checksum has to be. */
+  /** The current run of adjacent copies and its expected checksum. */
   #target: Uint8Array = EMPTY_BYTES;
   #start = 0;
   #end = 0;
@@ -19,8 +19,8 @@ export class CheckedCopies {
   #areRight = true;
 
   /**
-   * `target[at..end]` is a copy whose checksum, continued from `seed`, should be `checksum`. What lies
-   * before it must not change until the check.
+   * Adds the copy at `target[at..end]`, whose checksum, continued from `seed`, should equal
+   * `checksum`. The preceding bytes must not change until they are verified.
    */
   add(target: Uint8Array, at: number, end: number, seed: number, checksum: number): void {
     const gap = at - this.#end;
@@ -35,7 +35,7 @@ export class CheckedCopies {
     this.#end = end;
   }
 
-  /** Whether all copies since the last call were right. */
+  /** Whether all copies added since the last call match their checksums. */
   areRight(): boolean {
     this.#endRun();
     this.#target = EMPTY_BYTES;

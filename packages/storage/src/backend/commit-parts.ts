@@ -1,7 +1,7 @@
 /**
- * A batch on its way to another thread, which writes it: handing hundreds of thousands of changes to
- * the engine takes longer than the event loop may be held. It goes in parts, a few thousand changes
- * each, and becomes one transaction there.
+ * Transfers a batch to a worker thread that writes it, because passing hundreds of thousands of
+ * changes to LMDB would block the event loop for too long. The batch is sent in parts of a few
+ * thousand changes and committed there as one transaction.
  */
 
 import { latin1ToBytes, type Timers } from "@kvorum/base";
@@ -13,26 +13,26 @@ import type { RevisionRecords } from "./revision-records.ts";
 
 /** Changes in plain arrays, for `postMessage`. */
 export interface CommitPart {
-  /** Of records of revisions; their values lie one after the other in `values`. */
+  /** Columns of the revision records. Their values are concatenated in `values`. */
   readonly mains: Float64Array<ArrayBuffer>;
   readonly subs: Int32Array<ArrayBuffer>;
   readonly tombstones: Uint8Array<ArrayBuffer>;
   readonly ends: Float64Array<ArrayBuffer>;
   readonly values: Uint8Array<ArrayBuffer>;
-  /** All others, keys in latin1; null deletes. */
+  /** All other changes, with latin1 keys. A null value is a deletion. */
   readonly changes: readonly (readonly [BucketName, string, Uint8Array | null])[];
 }
 
-/** A thread that writes one batch, and ends. */
+/** A thread that writes one batch and exits. */
 export interface CommitThread {
   add(part: CommitPart): void;
-  /** Resolves when everything added is durable in the file; rejects with the engine's error. */
+  /** Resolves when all added parts are durable. Rejects with LMDB's error. */
   commit(options: { readonly path: string; readonly isSynced: boolean }): Promise<void>;
 }
 
 /**
- * Sends the batch in parts, a turn of the event loop before each, and has it written. Resolves when it
- * is durable; rejects with the engine's error.
+ * Sends the batch to the thread in parts, yielding to the event loop before each, and commits it.
+ * Resolves when the batch is durable. Rejects with LMDB's error.
  */
 export async function writeOnThread(
   batch: Batch,
@@ -41,7 +41,7 @@ export async function writeOnThread(
 ): Promise<void> {
   const { path, isSynced, timers } = options;
   for (const part of partsOf(batch)) {
-    // Starting the thread was enough for the first turn.
+    // Yield before the first part too: starting the thread used up this event-loop iteration.
     await new Promise<void>((resolve) => {
       timers.soon(resolve);
     });
@@ -59,7 +59,7 @@ function* partsOf(batch: Batch): Generator<CommitPart, void> {
   let changes: [BucketName, string, Uint8Array | null][] = [];
   for (const bucket of bucketNames) {
     for (const [key, value] of batch.changes(bucket)) {
-      // Values share their memory with others, all of which would be copied.
+      // Copy the value, or `postMessage` would clone its entire shared backing buffer.
       changes.push([bucket, key, value === null ? null : value.slice()]);
       if (changes.length < LARGE_COMMIT_PART_OPERATIONS) continue;
       yield { ...revisionColumns(0, 0), changes };
@@ -69,7 +69,7 @@ function* partsOf(batch: Batch): Generator<CommitPart, void> {
   if (changes.length > 0) yield { ...revisionColumns(0, 0), changes };
 }
 
-/** As many records from `start` on as one part takes. */
+/** Builds a part from as many records as fit, starting at `start`. */
 function revisionsPart(records: RevisionRecords, start: number): CommitPart {
   const limit = Math.min(LARGE_COMMIT_PART_OPERATIONS, records.count - start);
   let count = 0;
@@ -99,7 +99,7 @@ function revisionColumns(count: number, valuesBytes: number): Omit<CommitPart, "
   };
 }
 
-/** The batch on the other side. */
+/** The batch as reassembled on the worker thread. */
 export class ReceivedBatch {
   readonly #batch = new Batch();
 
@@ -118,7 +118,10 @@ export class ReceivedBatch {
     }
   }
 
-  /** As one transaction, into the file that the process has open. Rejects with the engine's error. */
+  /**
+   * Writes the batch as one transaction to the file that the process has open. Rejects with LMDB's
+   * error.
+   */
   async commit(options: { readonly path: string; readonly isSynced: boolean }): Promise<void> {
     const engine = new LmdbEngine(options);
     try {

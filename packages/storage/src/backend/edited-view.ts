@@ -1,7 +1,7 @@
 /**
- * A view of a store with changes above it: what offline tools open the state on, and what they
- * write changed copies from. Nothing is ever written to the store below; the changes live in memory
- * and end with this object.
+ * A store view with an overlay of changes. Offline tools use it to load the state and to write
+ * modified copies. The underlying store is never written: the changes exist only in this object's
+ * memory.
  */
 
 import type { AppliedMarker, BackendView, ScanRange, Visit } from "./backend-port.ts";
@@ -9,16 +9,16 @@ import { Batch } from "./batch.ts";
 import { type BucketName, revisionKey } from "./buckets.ts";
 import { mergeScan, type StoredPair } from "./merge.ts";
 
-/** Pairs that a merge reads from below at a time. */
+/** Number of pairs that a merge reads from the underlying view at a time. */
 const PAIRS_PER_READ = 1000;
 
-/** Has all that `store` asks of a backend. */
+/** Implements everything that `store` requires of a backend. */
 export class EditedView {
   readonly sizeBytes: number;
   readonly #below: BackendView;
   readonly #changes = new Batch();
 
-  /** @param options.sizeBytes - what the store is said to take; counts for quotas alone. */
+  /** @param options.sizeBytes - the size to report for the store. Used only for quotas. */
   constructor(below: BackendView, options: { sizeBytes: number }) {
     this.#below = below;
     this.sizeBytes = options.sizeBytes;
@@ -72,14 +72,14 @@ export class EditedView {
     else mergeScan({ bucket, range, batches: [changes], base: this.#pairs(bucket, range) }, visit);
   }
 
-  /** There is nothing to make durable. */
+  /** No-op: changes are never persisted. */
   commit(): void {}
 
   holdCommits(): void {}
 
   releaseCommits(): void {}
 
-  /** There is nothing to give back. */
+  /** No-op: there is no space to reclaim. */
   defragment(): void {}
 
   close(): void {

@@ -1,13 +1,13 @@
 /**
- * The backend on LMDB.
+ * The LMDB backend.
  *
- * put, delete and setApplied go into the open batch in memory and are read from there; what the
- * batches do not have comes from the engine. The parts, each with its own file:
+ * put, delete and setApplied write to the open batch in memory. Reads check the batches first and
+ * fall back to LMDB. Each component has its own file:
  *
- * - `LmdbCommits`: the batches on their way to the disk, and who waits for them
+ * - `LmdbCommits`: the open and in-flight batches, and the callers waiting for them
  * - `LmdbFileWork`: defragmentation, replacement and copies of the whole file
  * - `OpenLmdbStore`: the open file, with its `LmdbRecords`
- * - `LmdbLifetime`: the first error of the engine ends the backend, and every later call throws
+ * - `LmdbLifetime`: the first LMDB error is fatal to the backend, and every later call throws
  */
 
 import { dirname, join } from "node:path";
@@ -51,9 +51,9 @@ import {
 } from "./stored-value.ts";
 
 export interface LmdbBackendOptions extends LmdbCommitsOptions {
-  /** The directory member/snap. */
+  /** The member/snap directory. */
   readonly directory: string;
-  /** Called once, with the error that ended the backend. The member stops. */
+  /** Called once with the backend's fatal error. The member then stops. */
   readonly onFailure: (error: StorageError) => void;
   readonly fileSystem?: FileSystem;
   /** See LmdbEngine. */
@@ -104,14 +104,14 @@ export class LmdbBackend implements Backend {
     try {
       return new LmdbBackend(options, files, engine);
     } catch (error) {
-      // Nothing was written, so there is nothing that closing could fail to keep.
+      // Nothing was written, so a failure to close cannot lose data.
       engine.close().catch(() => {});
       throw error;
     }
   }
 
   /**
-   * Opens a store's file to read it, wherever it is and whoever else has it open.
+   * Opens a store file read-only. It may be at any path and open in other processes.
    * @throws StorageError `engine-failed`; CorruptionError
    */
   static openToRead(options: {
@@ -131,7 +131,7 @@ export class LmdbBackend implements Backend {
     }
   }
 
-  /** Whether the directory holds a store of this kind. */
+  /** Whether the directory contains an LMDB store. */
   static exists(options: { fileSystem: FileSystem; directory: string }): boolean {
     return options.fileSystem.status(join(options.directory, LMDB_FILE)) !== null;
   }
@@ -260,7 +260,7 @@ export class LmdbBackend implements Backend {
     return this.#commits.durableAppliedIndex;
   }
 
-  /** The error that ended the backend, or null. */
+  /** The backend's fatal error, or null. */
   get failure(): StorageError | null {
     return this.#lifetime.failure;
   }
@@ -295,9 +295,9 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Copies what is in use to a new file and puts it in the place of the old one. Reads and writes
-   * go on meanwhile; commits wait. Resolves when the new file is in use; rejects, with the old
-   * file still in use, when there is no room.
+   * Copies the pages in use to a new file that replaces the old one. Reads and writes continue, but
+   * commits wait. Resolves once the new file is in use. If the disk is full, rejects and keeps
+   * using the old file.
    */
   defragment(): Promise<void> {
     return this.#fileWork.defragment();
@@ -308,10 +308,10 @@ export class LmdbBackend implements Backend {
   }
 
   /**
-   * Commits, and opens the whole store as one file. That is the store's own, read while a
-   * transaction keeps its pages as they are; or, where much of it is free, a compact copy at
-   * `path`, which must not exist. Reads and writes go on meanwhile, commits wait for a copy to be
-   * written. Rejects with a StorageError, and leaves no file, where it cannot.
+   * Commits, then opens the whole store as one file. This is the live file, with its pages pinned
+   * by a read transaction. If much of that file is free space, a compact copy is written instead to
+   * `path`, which must not exist. Reads and writes continue, but commits wait while a copy is
+   * written. On failure, rejects with a StorageError and leaves no file.
    */
   copy(path: string): Promise<StoreCopy> {
     return this.#fileWork.copy(path);

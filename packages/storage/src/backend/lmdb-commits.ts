@@ -1,15 +1,14 @@
 /**
- * The batches of a backend on their way to the disk: the open one, which takes changes, and the one
- * that the engine is writing. Both stay readable until they are durable.
+ * Manages a backend's two batches: the open batch, which accepts changes, and the in-flight batch
+ * that LMDB is writing. Both stay readable until they are durable.
  *
- * One batch is on its way at a time, and what `request` finds busy goes with the next one, never
- * split inside an entry. LMDB's writer thread writes it with the applied marker as one transaction and
- * syncs it; the calling thread spends about 0.3 us for each change there and never waits for the disk.
- * A batch that has grown very large, by one entry or while commits were paused, goes by way of another
- * thread (commit-parts.ts), which is held instead.
+ * Only one batch is in flight at a time. Changes requested during a commit go into the next one,
+ * and an entry is never split. LMDB's writer thread writes the batch and its applied marker as one
+ * transaction and syncs it. The calling thread spends about 0.3 us per change and never waits for
+ * the disk. A batch that has grown very large, from a single entry or while commits were paused,
+ * goes through a worker thread (commit-parts.ts), which blocks instead of the caller.
  *
- * A commit that does not settle in time counts as an error, but a pause of the process does not count
- * as time.
+ * A commit that times out is an error. Time during which the process is suspended is excluded.
  */
 
 import { afterAttentive, type TimerHandle, type Timers } from "@kvorum/base";
@@ -26,43 +25,43 @@ import { ValueArena } from "./value-arena.ts";
 export interface LmdbCommitsOptions {
   readonly timers: Timers;
   readonly commitTimeoutMs?: number;
-  /** Writes very large batches; without it, the calling thread hands them over. */
+  /** Starts a thread for very large batches. If unset, the calling thread passes them to LMDB. */
   readonly openCommitThread?: (() => CommitThread) | undefined;
   /** Monotonic milliseconds, to measure commits; performance.now() by default. */
   readonly nowMs?: () => number;
 }
 
 interface Waiter {
-  /** The number of the commit that makes it durable. */
+  /** Sequence number of the commit that the caller is waiting for. */
   readonly commit: number;
   readonly callback: (error: StorageError | null) => void;
 }
 
 export class LmdbCommits {
-  /** Takes changes; values with their checksums, in memory of the arena. */
+  /** The open batch. Its values include their checksums and are allocated in the arena. */
   batch = new Batch();
   readonly arena = new ValueArena();
-  /** What the engine is writing. */
+  /** The batch that LMDB is writing. */
   inFlight: Batch | null = null;
-  /** Keeps commits from beginning; `beginWanted` makes up for it. */
+  /** Prevents commits from starting. Call `beginWanted` after clearing it. */
   isPaused = false;
-  /** How many commits became durable, and how long the last one took, in milliseconds. */
+  /** The number of durable commits, and the duration of the last one in milliseconds. */
   count = 0;
   lastMs = 0;
-  /** Follows the finished commits: the log must keep everything above it. */
+  /** The applied index of the last finished commit. The log must keep all entries above it. */
   durableAppliedIndex = 0;
   readonly #store: OpenLmdbStore;
   readonly #options: LmdbCommitsOptions;
   readonly #nowMs: () => number;
-  /** Number of the last commit begun, and of the last one that is durable. */
+  /** Sequence numbers of the last commit started and the last durable commit. */
   #begun = 0;
   #done = 0;
   #isWanted = false;
-  /** An entry is half applied. */
+  /** True while an entry is partially applied. */
   #isHeld = false;
-  /** What is in the open batch stays out of the store. */
+  /** True if the open batch must never be committed. */
   #isGivenUp = false;
-  /** The open batch could not end for a while: for a long entry, or for work on the whole file. */
+  /** True if committing the open batch was delayed by a long entry or a whole-file operation. */
   #wasKeptOpen = false;
   #waiters: Waiter[] = [];
   #watchdog: TimerHandle | null = null;
@@ -74,7 +73,7 @@ export class LmdbCommits {
     this.#nowMs = options.nowMs ?? (() => performance.now());
   }
 
-  /** Ends the open batch as soon as nothing is in the way. */
+  /** Commits the open batch as soon as nothing blocks it. */
   request(): void {
     this.#store.lifetime.assertUsable();
     if (this.batch.isEmpty) return;
@@ -104,7 +103,7 @@ export class LmdbCommits {
     return new StorageError("closed", { action: "commit to", path: this.#store.files.path });
   }
 
-  /** Commits, and calls back when everything up to this call is durable, or with the error. */
+  /** Commits, then calls back once all earlier writes are durable, or with the error. */
   flush(callback: (error: StorageError | null) => void): void {
     if (this.#isGivenUp && !this.batch.isEmpty) {
       queueMicrotask(() => callback(this.#givenUp()));
@@ -122,7 +121,7 @@ export class LmdbCommits {
     });
   }
 
-  /** Resolves when no commit is on its way. */
+  /** Resolves when no commit is in flight. */
   idle(): Promise<void> {
     if (this.inFlight === null) return Promise.resolve();
     return new Promise((resolve, reject) => {
@@ -133,7 +132,7 @@ export class LmdbCommits {
     });
   }
 
-  /** Begins a commit that was asked for, unless something is in its way, behind which it comes. */
+  /** Starts a requested commit. If the commit is blocked, it starts when the blocker clears. */
   beginWanted(): void {
     if (!this.#isWanted || this.#isHeld || this.#isGivenUp) return;
     if (this.#store.lifetime.failure !== null) return;
@@ -141,7 +140,10 @@ export class LmdbCommits {
     else if (this.inFlight === null) this.#begin();
   }
 
-  /** The store has other content now: forgets the open batch, and who waited for a commit of it. */
+  /**
+   * Resets after the store's contents were replaced: discards the open batch and releases its
+   * waiters.
+   */
   startAnew(): void {
     this.arena.reclaim(this.arena.detach());
     this.batch = new Batch();
@@ -151,19 +153,22 @@ export class LmdbCommits {
     this.#settle(null);
   }
 
-  /** The backend has failed: nothing that is not durable will be. */
+  /** Fails all waiters after a backend failure. Pending changes will never become durable. */
   abandon(error: StorageError): void {
     this.#watchdog?.cancel();
     this.#settle(error);
   }
 
-  /** Commits what is pending, but not half an entry, which the log has whole, and takes no more. */
+  /**
+   * Commits pending changes and rejects further ones. A partially applied entry is not committed;
+   * the log still has all of it.
+   */
   async close(): Promise<void> {
     if (this.#store.lifetime.failure !== null) {
-      // Of a commit on its way no end is told any more.
+      // After a failure, an in-flight commit never reports completion.
     } else if (this.#isHeld || this.#isGivenUp) {
       await this.idle().catch(() => {
-        // The backend's owner has heard of it; what closes must go on.
+        // The error was already reported to the backend's owner, and closing must continue.
       });
     } else await new Promise<void>((resolve) => this.flush(() => resolve()));
     this.#store.lifetime.close();

@@ -1,9 +1,9 @@
 /**
- * One open LMDB environment: a named database for each bucket, and the only file that calls the
- * `lmdb` package. Values pass through as they are stored (stored-value.ts).
+ * An open LMDB environment with one named database per bucket. This is the only file that calls the
+ * `lmdb` package. Values pass through in their stored format (stored-value.ts).
  *
- * Overlapping sync is off, as docs/spec/reliability.md 6 demands: a commit becomes visible and its
- * promise settles only after its pages and the meta page were synced, and a failed one is absent
+ * Overlapping sync is off, as docs/spec/reliability.md 6 requires: a commit becomes visible and its
+ * promise settles only after its pages and the meta page are synced, and a failed commit is absent
  * after a restart.
  */
 
@@ -54,7 +54,7 @@ export class LmdbEngine {
   readonly path: string;
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #buckets: { readonly [bucket in BucketName]: Bytes };
-  /** 17 and 18 bytes for the two forms of a revision key. */
+  /** Scratch buffers for the two revision key formats, 17 and 18 bytes. */
   readonly #revisionKeys = [
     new Uint8Array(TOMBSTONE_KEY_BYTES - 1),
     new Uint8Array(TOMBSTONE_KEY_BYTES),
@@ -67,7 +67,7 @@ export class LmdbEngine {
     /** The size that the file is expected to reach; see `mapBytesFor`. */
     expectedBytes?: number | undefined;
     readOnly?: boolean;
-    /** False: commits are not synced, and nothing survives a power cut. */
+    /** If false, commits are not synced and nothing survives a power failure. */
     isSynced?: boolean;
   }) {
     this.path = options.path;
@@ -103,7 +103,7 @@ export class LmdbEngine {
         });
       }
     };
-    // In one transaction a new file costs one sync, and not one for each bucket.
+    // With a single transaction, a new file costs one sync instead of one per bucket.
     if (options.readOnly === true) openBuckets();
     else this.#root.transactionSync(openBuckets);
     this.#buckets = buckets;
@@ -122,15 +122,16 @@ export class LmdbEngine {
       transaction === null
         ? database.getBinaryFast(key)
         : (database as unknown as FastReader).getBinaryFast(key, { transaction });
-    // The package hands out one shared buffer whose `length` it overwrites, so make a plain view.
+    // The package returns one shared buffer and overwrites its `length`, so create a plain view.
     return bytes === undefined
       ? undefined
       : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
   }
 
   /**
-   * From the stored key at or after `start`, ascending. Values are copies; those of bucket `key`,
-   * of which scans read millions, are views that hold until the next call.
+   * Iterates in ascending order from the first stored key at or after `start`. Values are copies,
+   * except in the `key` bucket, where scans read millions of them: those are views, valid until the
+   * next call.
    */
   pairs(
     bucket: BucketName,
@@ -145,7 +146,10 @@ export class LmdbEngine {
     return iterable[Symbol.iterator]();
   }
 
-  /** Writes the batch as one transaction; settles when it is durable. One at a time for a file. */
+  /**
+   * Writes the batch as one transaction and resolves when it is durable. Allow only one write per
+   * file at a time.
+   */
   write(batch: Batch): Promise<unknown> {
     // A reader process that was killed would prevent any page from being reused. The package itself
     // checks for stale readers only every ten minutes.
@@ -221,7 +225,7 @@ export class LmdbEngine {
     });
   }
 
-  /** Lets the next read see the last commit. */
+  /** Makes the last commit visible to the next read. */
   renewReads(): void {
     this.#root.resetReadTxn();
   }
@@ -233,7 +237,7 @@ export class LmdbEngine {
     return this.#buckets.meta.useReadTransaction();
   }
 
-  /** How many records each bucket holds in the view that the next read takes. */
+  /** Returns each bucket's record count in the snapshot that the next read will use. */
   counts(): { readonly [bucket in BucketName]: number } {
     const counts = {} as { [bucket in BucketName]: number };
     for (const bucket of bucketNames) counts[bucket] = this.count(bucket);
@@ -244,7 +248,7 @@ export class LmdbEngine {
     return (this.#buckets[bucket].getStats() as EngineStats).entryCount;
   }
 
-  /** File size by pages, and the pages that hold something. */
+  /** Returns the file size and the size in use, both computed from page counts. */
   sizes(): { sizeBytes: number; sizeInUseBytes: number } {
     let pages = 0;
     let stats: EngineStats | null = null;
@@ -253,12 +257,12 @@ export class LmdbEngine {
       pages += pagesOf(stats);
     }
     const { pageSize, lastPageNumber, root, free } = stats!;
-    // Two meta pages, the directory of buckets and the list of free pages are in use as well.
+    // The two meta pages, the bucket directory and the free list are also in use.
     pages += 2 + pagesOf(root) + pagesOf(free);
     return { sizeBytes: (lastPageNumber + 1) * pageSize, sizeInUseBytes: pages * pageSize };
   }
 
-  /** Writes a compact copy of the last commit, synced by the caller. */
+  /** Writes a compact copy of the last commit. The caller must sync it. */
   copyCompact(path: string): Promise<void> {
     return this.#root.backup(path, true);
   }
@@ -268,12 +272,16 @@ export class LmdbEngine {
   }
 }
 
-/** No key is empty, so none sorts before it. The package's own default depends on the encoding. */
+/**
+ * The lowest possible key, since keys are never empty. The package's default depends on the
+ * encoding.
+ */
 const FIRST_KEY = new Uint8Array([0]);
 
 /**
- * The same bytes as under `binary`, but ranges read them in a third of the time: values stay where
- * the package reads them to, and keys are plain arrays. Decoders are not in the package's types.
+ * Stores the same bytes as `binary`, but range reads take a third of the time: values are not
+ * copied out of the package's read buffer, and keys are plain arrays. Decoders are missing from the
+ * package's type declarations.
  */
 const REVISION_ENCODINGS = {
   encoding: "binary",
@@ -312,7 +320,7 @@ async function commitReason(error: unknown): Promise<unknown> {
   return reason ?? error;
 }
 
-/** The package's types have this for its synchronous puts alone. */
+/** The package's types declare this option only for synchronous puts. */
 const APPEND = { append: true } as unknown as number;
 
 /** An append returns a separate promise. A failed commit also rejects the batch's, which is handled. */

@@ -1,6 +1,6 @@
 /**
- * Work on a store's whole file: a copy that takes less room, other content in its place, a copy to
- * hand out. One at a time, while reads and writes go on and commits wait.
+ * Whole-file operations on a store: defragmentation, replacement and copying. They run one at a
+ * time. Reads and writes continue, but commits wait.
  */
 
 import { assert } from "@kvorum/base";
@@ -14,7 +14,9 @@ import type { LmdbEngine } from "./lmdb-engine.ts";
 import { readLmdbFile } from "./lmdb-file.ts";
 import type { OpenLmdbStore } from "./open-lmdb-store.ts";
 
-/** A file with less in use is not worth sending as it is, where there is room for a compact one. */
+/**
+ * If a smaller fraction of the file is in use, send a compact copy instead, disk space permitting.
+ */
 const MIN_SHARE_IN_USE = 0.8;
 
 /** Free space that a copy of the live file may add to it: this share of its size, or the minimum. */
@@ -63,9 +65,9 @@ class PagesPin {
 export class LmdbFileWork {
   readonly #store: OpenLmdbStore;
   readonly #commits: LmdbCommits;
-  /** Settles when everything that was asked for has ended; null: nothing runs. */
+  /** Settles when all queued operations have finished. Null if none is running. */
   #last: Promise<void> | null = null;
-  /** The defragmentation that runs or waits for its turn. */
+  /** The running or queued defragmentation. */
   #defragmentation: Promise<void> | null = null;
 
   constructor(store: OpenLmdbStore, commits: LmdbCommits) {
@@ -73,7 +75,7 @@ export class LmdbFileWork {
     this.#commits = commits;
   }
 
-  /** Resolves when everything that was asked for has ended, well or not. */
+  /** Resolves when all queued operations have finished, successfully or not. */
   async finished(): Promise<void> {
     while (this.#last !== null) await this.#last;
   }
@@ -104,7 +106,7 @@ export class LmdbFileWork {
         done(failure);
         return;
       }
-      // In the same turn, so that nobody sees the new content before its owner does.
+      // Call back synchronously, so that no other code sees the new contents before the owner does.
       done(null);
     });
   }
@@ -112,7 +114,7 @@ export class LmdbFileWork {
   /** See `LmdbBackend.copy`. */
   async copy(path: string): Promise<StoreCopy> {
     await this.#commits.flushed();
-    // View and copy are of one commit.
+    // The view and the copy must show the same commit.
     return this.#enqueue(async () => {
       this.#store.lifetime.assertUsable();
       await this.#commits.idle();
@@ -120,7 +122,7 @@ export class LmdbFileWork {
     });
   }
 
-  /** Runs the work behind all that was asked for before. No commit begins until nothing is left. */
+  /** Runs `work` after all queued operations. Commits are paused until the queue is empty. */
   #enqueue<Result>(work: () => Promise<Result>): Promise<Result> {
     const result = this.#last === null ? work() : this.#last.then(work);
     const settled = (): void => {
@@ -135,7 +137,7 @@ export class LmdbFileWork {
     return result;
   }
 
-  /** Puts a copy of what is in use in the place of the file. */
+  /** Replaces the file with a compact copy. */
   async #compact(): Promise<void> {
     const store = this.#store;
     store.lifetime.assertUsable();
@@ -160,7 +162,7 @@ export class LmdbFileWork {
     try {
       files.syncNames();
     } catch (error) {
-      // After a crash the name may stand for either file, so neither can take another commit.
+      // After a crash the path may refer to either file, so neither can accept another commit.
       const failure = engineFailure("put a copy in the place of", files.path, error);
       lifetime.fail(failure);
       oldFile.close();
@@ -170,7 +172,7 @@ export class LmdbFileWork {
     store.switchTo(engine, oldFile);
   }
 
-  /** Makes the file at `path` the store's, and forgets what was not committed. */
+  /** Switches the store to the file at `path` and discards uncommitted changes. */
   #adopt(path: string): void {
     const store = this.#store;
     store.lifetime.assertUsable();

@@ -1,4 +1,4 @@
-/** Checks of an LMDB file before LMDB maps it, and the file of one commit as a stream of bytes. */
+/** Verifies an LMDB file before LMDB maps it, and reads the file's bytes as of one commit. */
 
 import { CorruptionError } from "@kvorum/base";
 import type { FileSystem, OpenFile } from "../file-system.ts";

@@ -1,6 +1,6 @@
 /**
- * Whether a backend can be used, and how it ends: it is closed, or the engine's first error ends it.
- * Every later call then throws.
+ * Tracks whether a backend is usable. It becomes unusable when it is closed or on the first LMDB
+ * error, and every later call throws.
  */
 
 import { StorageError } from "../errors.ts";
@@ -14,13 +14,13 @@ export class LmdbLifetime {
   readonly #onFailure: (error: StorageError) => void;
   #failure: StorageError | null = null;
 
-  /** @param onFailure - called once, with the error that ended the backend. */
+  /** @param onFailure - called once with the backend's fatal error. */
   constructor(files: LmdbStoreFiles, onFailure: (error: StorageError) => void) {
     this.#files = files;
     this.#onFailure = onFailure;
   }
 
-  /** The error that ended the backend, or null. */
+  /** The backend's fatal error, or null. */
   get failure(): StorageError | null {
     return this.#failure;
   }
@@ -48,8 +48,8 @@ export class LmdbLifetime {
   }
 
   /**
-   * What a read throws for an error that it met. Damage and a visitor's own errors pass through; only
-   * what the engine throws ends the backend.
+   * Returns the error that a failed read should throw. Corruption errors and errors from a visitor
+   * pass through. Only LMDB errors are fatal to the backend.
    */
   readFailure(error: unknown): unknown {
     if (!isEngineError(error)) return error;

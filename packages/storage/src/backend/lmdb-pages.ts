@@ -1,8 +1,8 @@
 /**
- * Finds records in the pages of an LMDB file without the engine, whose call for one record costs more
- * than its copy. For readers of very many records that lie together; what lies alone, or does not
- * look as it should, is left to the engine. Whoever takes a value from here checks it.
- * See lmdb-format.ts for the layout.
+ * Looks up records directly in the pages of an LMDB file, because a call into LMDB costs more than
+ * copying one record. Intended for bulk reads of adjacent records. Isolated records and unexpected
+ * page contents fall back to LMDB. The caller must verify each value's checksum. See lmdb-format.ts
+ * for the layout.
  */
 
 import { closeSync, openSync, readSync } from "node:fs";
@@ -19,16 +19,16 @@ import {
   PAGE_HEADER_BYTES,
 } from "./lmdb-format.ts";
 
-/** Where records lie scattered, as many are left to the engine without a look. */
+/** Maximum number of consecutive lookups passed straight to LMDB when records are scattered. */
 const MOST_PASSES = 64;
 
-/** Neighbouring pages in memory. */
+/** A cached run of adjacent pages. */
 interface Block {
   number: number;
   readonly bytes: Uint8Array;
 }
 
-/** The file, and memory for its pages: views of one thread share both. */
+/** The file and a pool of page buffers, shared by all views on one thread. */
 export class PagesFile {
   readonly #descriptor: number;
   readonly #free: Block[] = [];
@@ -37,7 +37,7 @@ export class PagesFile {
     this.#descriptor = openSync(path, "r");
   }
 
-  /** Fills `target`; with zeros behind the end of the file. */
+  /** Fills `target`, padding with zeros past the end of the file. */
   read(target: Uint8Array, offset: number): void {
     const count = readSync(this.#descriptor, target, 0, target.length, offset);
     target.fill(0, count);
@@ -56,9 +56,9 @@ export class PagesFile {
   }
 }
 
-/** One tree of the file as one commit left it, for as long as a transaction keeps its pages. */
+/** One B-tree of the file at one commit. Valid while a read transaction pins its pages. */
 export class LmdbPages {
-  /** Where the value lies that was found. */
+  /** Location of the value that `find` last found. */
   bytes: Uint8Array = EMPTY_BYTES;
   start = 0;
   end = 0;
@@ -68,24 +68,26 @@ export class LmdbPages {
   readonly #root: number;
   readonly #depth: number;
   readonly #branches = new Map<number, Uint8Array>();
-  /** Each at the remainder of its number. */
+  /** Direct-mapped cache, indexed by block number modulo the cache size. */
   readonly #blocks: Block[] = [];
-  /** The last block that was not in memory. */
+  /** Block number of the last cache miss. */
   #missed = -2;
-  /** The branch over the last leaf, its nodes, and the one of that leaf. */
+  /** The current leaf's parent branch, its node count, and the leaf's node index in it. */
   #branch: Uint8Array = EMPTY_BYTES;
   #branchNodes = 0;
   #branchNode = 0;
-  /** The leaf that was looked into last: where it begins, its nodes, and the one found. */
+  /**
+   * The current leaf: its block, start offset, node count, and the index of the last node found.
+   */
   #leaf: Uint8Array = EMPTY_BYTES;
   #leafStart = 0;
   #nodesCount = 0;
   #node = 0;
-  /** Keys in a row that were not found, and how many next ones are not looked for. */
+  /** The number of consecutive misses, and the number of upcoming lookups to skip. */
   #misses = 0;
   #passes = 0;
 
-  /** `tree`: the record of the tree in the engine's directory. */
+  /** `tree` is the tree's record in LMDB's directory of databases. */
   constructor(file: PagesFile, options: { pageBytes: number; tree: Uint8Array }) {
     const { pageBytes, tree } = options;
     this.#file = file;
@@ -95,7 +97,7 @@ export class LmdbPages {
     this.#root = readUint64(tree, 40);
   }
 
-  /** False: the engine has to be asked. */
+  /** Looks up a key. Returns false if the caller must fall back to LMDB. */
   find(key: Uint8Array): boolean {
     if (this.#passes > 0) {
       this.#passes--;
@@ -107,12 +109,12 @@ export class LmdbPages {
     }
     this.#branchNodes = this.#nodesCount = 0;
     this.#misses++;
-    // Two in a row would show that records lie together again.
+    // Back off on every second miss: it takes two lookups in a row to detect adjacent records.
     if (this.#misses % 2 === 0) this.#passes = Math.min(2 ** this.#misses, MOST_PASSES);
     return false;
   }
 
-  /** Most often it is the one behind the last. */
+  /** Fast path: the key usually follows the last one found. */
   #findNext(key: Uint8Array): boolean {
     const isInLeaf = this.#node + 1 < this.#nodesCount;
     if (!isInLeaf && !this.#openLeaf(this.#branchNode + 1)) return false;
@@ -127,7 +129,7 @@ export class LmdbPages {
   }
 
   close(): void {
-    // Places that no block was read for are holes.
+    // The array is sparse: unused cache slots are holes.
     this.#file.giveBack(this.#blocks.filter((block) => block !== undefined));
     this.#blocks.length = 0;
     this.#nodesCount = this.#branchNodes = 0;
@@ -152,7 +154,7 @@ export class LmdbPages {
     return this.end <= this.bytes.length;
   }
 
-  /** Goes down from the root to the leaf that has the key, if any has. */
+  /** Descends from the root to the leaf that would contain the key. */
   #findLeaf(key: Uint8Array): boolean {
     let page = this.#root;
     this.#branchNodes = 0;
@@ -161,14 +163,14 @@ export class LmdbPages {
       if (!isPage(branch, 0, page, BRANCH_PAGE)) return false;
       this.#branch = branch;
       this.#branchNodes = readUint16(branch, 20) >>> 1;
-      // The first child has all keys before those of the second.
+      // The first child holds all keys below the second child's.
       this.#branchNode = Math.max(0, lastUpTo(branch, 0, this.#branchNodes, key));
       page = childOf(branch, this.#branchNode);
     }
     return this.#lookInto(page);
   }
 
-  /** Goes on to another leaf of the same branch; false where that has no more. */
+  /** Moves to another leaf of the same branch. Returns false if the branch has no more. */
   #openLeaf(node: number): boolean {
     if (node >= this.#branchNodes) return false;
     this.#branchNode = node;
@@ -196,12 +198,15 @@ export class LmdbPages {
     return branch;
   }
 
-  /** Where a page begins in its block. */
+  /** Returns a page's offset within its block. */
   #placeIn(page: number): number {
     return (page % this.#blockPages) * this.#pageBytes;
   }
 
-  /** The block with the page; null where nothing near it was wanted before. */
+  /**
+   * Returns the block containing the page. On a cache miss, returns null unless the previous miss
+   * was nearby.
+   */
   #blockOf(page: number): Uint8Array | null {
     const number = Math.floor(page / this.#blockPages);
     const place = number % PAGES_BLOCKS;
@@ -212,7 +217,7 @@ export class LmdbPages {
     if (!isNear) return null;
     const block = known ?? this.#file.takeBlock();
     this.#blocks[place] = block;
-    // Whoever still looks into the old pages of this memory must not find others there.
+    // Invalidate the current leaf if its buffer is about to be overwritten.
     if (block.bytes === this.#leaf) this.#nodesCount = 0;
     block.number = number;
     this.#file.read(block.bytes, number * PAGES_BLOCK_BYTES);
@@ -228,7 +233,7 @@ function childOf(branch: Uint8Array, node: number): number {
   return childPage(branch, nodeOffset(branch, 0, node));
 }
 
-/** From behind, where neighbours differ. */
+/** Compares backwards, because adjacent keys differ in their last bytes. */
 function hasKey(bytes: Uint8Array, start: number, node: number, key: Uint8Array): boolean {
   const at = nodeOffset(bytes, start, node);
   let i = readUint16(bytes, at + 6);
@@ -237,7 +242,9 @@ function hasKey(bytes: Uint8Array, start: number, node: number, key: Uint8Array)
   return i === 0;
 }
 
-/** The order of a node's key and `key`. Bytes that are not there make it NaN, which is no order. */
+/**
+ * Compares a node's key with `key`. Returns NaN, which is unordered, if the key is out of bounds.
+ */
 function compareAt(bytes: Uint8Array, start: number, node: number, key: Uint8Array): number {
   const at = nodeOffset(bytes, start, node);
   const length = readUint16(bytes, at + 6);
@@ -249,7 +256,7 @@ function compareAt(bytes: Uint8Array, start: number, node: number, key: Uint8Arr
   return length - key.length;
 }
 
-/** The last node whose key is not behind `key`; -1: all are. */
+/** Returns the last node whose key is at or before `key`, or -1 if there is none. */
 function lastUpTo(bytes: Uint8Array, start: number, nodesCount: number, key: Uint8Array): number {
   let low = 0;
   for (let high = nodesCount; low < high; ) {

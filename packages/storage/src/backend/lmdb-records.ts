@@ -1,6 +1,6 @@
 /**
- * The records of one open engine as their owners put them: under their whole keys, in the order of
- * these, and checked on every read.
+ * The records of an open LMDB environment as callers wrote them: with their full keys, in full-key
+ * order. Every read verifies the checksum.
  */
 
 import { assert, CorruptionError, compareBytes } from "@kvorum/base";
@@ -23,7 +23,7 @@ type BucketCounts = { readonly [bucket in BucketName]: number };
 
 export class LmdbRecords {
   readonly engine: LmdbEngine;
-  /** The store's name, for reports of damage; the engine may have been opened under another. */
+  /** The store's path, for corruption reports. LMDB may have opened the file under another path. */
   readonly #file: string;
   #viewsCount = 0;
   #onUnread: (() => void) | null = null;
@@ -33,7 +33,7 @@ export class LmdbRecords {
     this.#file = file;
   }
 
-  /** @param transaction - null: the last commit that the engine was told to see. */
+  /** @param transaction - if null, reads the last commit as of the latest `renewReads`. */
   get(
     bucket: BucketName,
     key: Uint8Array,
@@ -46,13 +46,13 @@ export class LmdbRecords {
     return isLongKey(key) ? unwrapLongKey(content).value : content;
   }
 
-  /** Of the last entry whose changes are in the records; 0: nothing was applied yet. */
+  /** Index of the last entry whose changes are stored, or 0 if nothing has been applied. */
   appliedIndex(transaction: ReadTransaction | null): number {
     const index = this.get("meta", metaKeys.consistentIndex, transaction);
     return index === undefined ? 0 : readUint64(index, 0);
   }
 
-  /** From range.start on; values still have their checksums. */
+  /** Iterates from `range.start`. Values still include their checksums. */
   *pairs(
     bucket: BucketName,
     range: ScanRange,
@@ -64,13 +64,15 @@ export class LmdbRecords {
     const from =
       start.length > LONG_KEY_PREFIX_BYTES ? start.subarray(0, LONG_KEY_PREFIX_BYTES) : start;
     const to = end !== null && end.length > LONG_KEY_PREFIX_BYTES ? null : end;
-    // A damaged branch page can hide records; the engine's own count then does not agree.
+    // A corrupt branch page can hide records. Comparing with LMDB's entry count detects that.
     const isWhole = start.length === 0 && end === null;
     const expected = isWhole ? (counts?.[bucket] ?? engine.count(bucket)) : -1;
     let count = 0;
     let previous: Uint8Array | null = null;
     const stored = engine.pairs(bucket, { start: from, end: to }, transaction);
-    /** Neighbours that share a long key's prefix; their engine order is not their key order. */
+    /**
+     * Adjacent records that share a long-key prefix. LMDB's order for them is not full-key order.
+     */
     let group: StoredPair[] = [];
     try {
       for (let next = stored.next(); next.done !== true; next = stored.next()) {
@@ -108,7 +110,7 @@ export class LmdbRecords {
     }
   }
 
-  /** The last commit, which stays as it is until the view is closed. */
+  /** Opens a snapshot of the last commit, stable until it is closed. */
   openView(): BackendView {
     let transaction: ReadTransaction | null = this.engine.beginRead();
     const counts = this.engine.counts();
@@ -136,7 +138,10 @@ export class LmdbRecords {
     };
   }
 
-  /** Calls back when the last view is closed, at once if there is none. No new one may be opened. */
+  /**
+   * Calls back when the last view is closed, or synchronously if none is open. No view may be
+   * opened afterwards.
+   */
   whenUnread(callback: () => void): void {
     if (this.#viewsCount === 0) callback();
     else this.#onUnread = callback;

@@ -1,9 +1,9 @@
 /**
- * The records of revisions of a store that this process has open, for another thread: LMDB serves
- * readers on any number of threads, each with its own handle of the one environment.
+ * Lets another thread read the revision records of a store that this process has open. LMDB
+ * supports readers on any number of threads, each with its own handle to the shared environment.
  *
- * The file must lie under its name while it is opened; `Backend.lendFile` sees to that. The binding
- * knows it by its inode as one that is open already.
+ * The file must stay at its path while it is being opened, which `Backend.lendFile` guarantees. The
+ * binding recognizes an already open file by its inode.
  */
 
 import { crc32cRange, EMPTY_BYTES } from "@kvorum/base";
@@ -21,7 +21,7 @@ interface FastReader {
   getBinaryFast(key: Uint8Array, options: { transaction: ReadTransaction }): Buffer | undefined;
 }
 
-/** The engine's directory has the names of its trees with a zero behind them. */
+/** Tree names in LMDB's directory are NUL-terminated. */
 const TREE_NAME = Buffer.from("key\0");
 
 export class LmdbRevisions {
@@ -37,7 +37,7 @@ export class LmdbRevisions {
     this.#root = open<Uint8Array, Uint8Array>(path, {
       ...encodings,
       noSubdir: true,
-      // Opening for writing as well would wait for the commit that is on its way.
+      // Opening for writing would block on an in-flight commit.
       readOnly: true,
       maxReaders: ENGINE_READERS,
     });
@@ -45,7 +45,7 @@ export class LmdbRevisions {
     this.#file = new PagesFile(path);
   }
 
-  /** What is committed now, and stays as it is until the view is closed. */
+  /** Opens a snapshot of the last commit, stable until it is closed. */
   openView(): RevisionsView {
     this.#root.resetReadTxn();
     // The transaction begins with the first read.
@@ -67,7 +67,7 @@ export class LmdbRevisions {
   }
 }
 
-/** Of one tree, as a transaction sees them. */
+/** The values of one tree, as seen by a read transaction. */
 class StoredValues {
   readonly #database: FastReader;
   readonly #options: { readonly transaction: ReadTransaction };
@@ -77,7 +77,7 @@ class StoredValues {
     this.#options = { transaction };
   }
 
-  /** With its checksum; a view until the next call. */
+  /** Returns the value with its checksum. The bytes are valid until the next call. */
   get(key: Uint8Array): Uint8Array | undefined {
     const bytes = this.#database.getBinaryFast(key, this.#options);
     if (bytes === undefined) return undefined;
@@ -95,7 +95,7 @@ class CommittedRevisions implements RevisionsView, RecordCopies {
   readonly #pages: LmdbPages;
   readonly #key = new Uint8Array(REVISION_KEY_BYTES);
   readonly #checks = new CheckedCopies();
-  /** What was found, and its end without the checksum. */
+  /** The record last found. `#end` excludes the checksum. */
   #found: Uint8Array = EMPTY_BYTES;
   #start = 0;
   #end = 0;

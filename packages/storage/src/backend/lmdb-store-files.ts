@@ -23,7 +23,7 @@ const COPY_SUFFIX = ".tmp";
 export class LmdbStoreFiles {
   readonly path: string;
   readonly fileSystem: FileSystem;
-  /** False: the files are another process's, and nothing is written. */
+  /** If false, the files belong to another process and are never written. */
   readonly #isOwner: boolean;
   #copiesCount = 0;
 
@@ -76,7 +76,7 @@ export class LmdbStoreFiles {
     }
   }
 
-  /** Where the next copy may be written. */
+  /** Returns an unused path for the next copy. */
   nextCopyPath(): string {
     return `${this.path}.${++this.#copiesCount}${COPY_SUFFIX}`;
   }
@@ -99,8 +99,8 @@ export class LmdbStoreFiles {
   }
 
   /**
-   * Gives the store's name to the open file at `path`, and to its lock file, which lists readers.
-   * After a crash the name may stand for either file, until `syncNames`.
+   * Renames the open file at `path` and its lock file, which lists readers, to the store's path.
+   * Until `syncNames`, a crash may leave either file at that path.
    */
   takeName(path: string): void {
     this.fileSystem.rename({ from: path, to: this.path });

@@ -1,9 +1,10 @@
 /**
- * The backend in memory: for tests, the simulator and members that keep nothing on disk.
+ * An in-memory backend for tests, the simulator and members without disk storage.
  *
- * Visible and durable are two things here as on disk. By default a commit is durable at once; with
- * `durability: "manual"` commits pile up until makeDurable(), and crash() gives the backend that a
- * restart would find: any number of whole commits after the durable ones may survive.
+ * As on disk, visibility and durability are separate. By default a commit is durable immediately.
+ * With `durability: "manual"`, commits accumulate until makeDurable(), and crash() returns the
+ * backend that a restart would find: any number of whole commits after the durable ones may
+ * survive.
  */
 
 import { assert, bytesToLatin1, latin1ToBytes } from "@kvorum/base";
@@ -30,7 +31,9 @@ export class MemoryBackend implements Backend {
   readonly lastCommitMs = 0;
   readonly #isManual: boolean;
   #tables: Tables;
-  /** Committed, not durable, oldest first; always empty unless durability is manual. */
+  /**
+   * Batches that are committed but not durable, oldest first. Empty unless durability is manual.
+   */
   #committed: Batch[] = [];
   #batch = new Batch();
   #durableAppliedIndex = 0;
@@ -38,7 +41,7 @@ export class MemoryBackend implements Backend {
   #isHeld = false;
   #isGivenUp = false;
   #isCommitWanted = false;
-  /** Who waits for a commit that is held. */
+  /** Flushes waiting for held commits to be released. */
   #waiting: (() => void)[] = [];
 
   constructor(options: { durability?: "commit" | "manual" } = {}, tables?: Tables) {
@@ -131,12 +134,15 @@ export class MemoryBackend implements Backend {
     }
   }
 
-  /** Commits that a crash could lose. */
+  /** Number of commits that a crash could lose. */
   get volatileCommits(): number {
     return this.#committed.length;
   }
 
-  /** What a restart finds when `surviving` of the volatile commits reached the disk. */
+  /**
+   * Simulates a crash. Returns the backend that a restart finds if `surviving` volatile commits
+   * reached the disk.
+   */
   crash(options: { surviving: number }): MemoryBackend {
     this.makeDurable(options.surviving);
     this.#isClosed = true;
@@ -206,7 +212,7 @@ export class MemoryBackend implements Backend {
         mergeScan({ bucket, range, batches: NO_BATCHES, base }, visit);
       },
       count: (bucket) => tables.of(bucket).count,
-      // The copy goes with its last user.
+      // The copy is simply garbage-collected.
       close: () => {},
     };
   }
@@ -232,7 +238,7 @@ export class MemoryBackend implements Backend {
     return null;
   }
 
-  /** Nothing is fragmented in memory. */
+  /** No-op: memory has no fragmentation to remove. */
   defragment(): Promise<void> {
     this.#assertOpen();
     return Promise.resolve();
@@ -250,7 +256,7 @@ export class MemoryBackend implements Backend {
   }
 }
 
-/** One bucket: a map, and its keys in order, sorted again only after keys came out of order. */
+/** One bucket: a map and a sorted key list, which is re-sorted only after out-of-order inserts. */
 class Table {
   bytes = 0;
   readonly #values = new Map<string, Uint8Array>();
@@ -283,7 +289,7 @@ class Table {
     if (before === undefined) return;
     this.bytes -= key.length + before.length;
     this.#values.delete(key);
-    // The key stays in the list until so many are stale that a new list is worth its cost.
+    // Leave the key in the list until there are enough stale keys to justify a rebuild.
     if (this.#keys.length > 2 * this.#values.size + 1000) this.#rebuild();
   }
 

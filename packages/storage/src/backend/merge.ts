@@ -1,4 +1,4 @@
-/** Scans a base and the batches above it as one ordered sequence. */
+/** Merges stored records and the pending batches that overlay them into one ordered scan. */
 
 import { compareBytes } from "@kvorum/base";
 import type { ScanRange, Visit } from "./backend-port.ts";
@@ -11,8 +11,8 @@ export interface StoredPair {
 }
 
 /**
- * Visits the pairs of `base`, ascending from range.start on, as the batches change them; a newer
- * batch wins over an older one. Ends the base iterator in every case.
+ * Visits the pairs of `base` in ascending order from `range.start`, with the batches' changes
+ * applied. A newer batch overrides an older one. Always closes the base iterator.
  * @param batches - newest first.
  */
 export function mergeScan(
@@ -38,7 +38,7 @@ export function mergeScan(
       let least: Layer | null = null;
       for (const layer of layers) {
         if (layer.current === null) continue;
-        // Layers stand newest first, so an equal key further down never replaces the choice.
+        // Layers are ordered newest first, so on equal keys the earlier layer wins.
         if (least === null || compareBytes(layer.current.key, least.current!.key) < 0)
           least = layer;
       }

@@ -1,6 +1,6 @@
 /**
- * A store's file while a backend has it open: the records behind its name at present, who else opens
- * it by that name, and how another file takes its place.
+ * A store file that a backend has open. Tracks the records of the file currently at the store's
+ * path, lends that path to other threads, and switches to a replacement file.
  */
 
 import type { OpenFile } from "../file-system.ts";
@@ -19,9 +19,9 @@ interface StoreSizes {
 export class OpenLmdbStore {
   readonly files: LmdbStoreFiles;
   readonly lifetime: LmdbLifetime;
-  /** False: commits are not synced, and nothing survives a power cut. */
+  /** If false, commits are not synced and nothing survives a power failure. */
   readonly isSynced: boolean;
-  /** Of the file that has the store's name. */
+  /** The records of the file currently at the store's path. */
   records: LmdbRecords;
   readonly #expectedBytes: number | undefined;
   #sizes: StoreSizes | null = null;
@@ -30,7 +30,7 @@ export class OpenLmdbStore {
   /** Whether `returned` is waiting. */
   isRenamePending = false;
   #lentCount = 0;
-  /** Who waits to give the name to another file. */
+  /** Callers waiting to rename another file to the store's path. */
   readonly #afterLending: (() => void)[] = [];
 
   constructor(
@@ -54,7 +54,7 @@ export class OpenLmdbStore {
     return this.records.openView();
   }
 
-  /** As the last commit left them. */
+  /** Returns the sizes as of the last commit. */
   sizes(): StoreSizes {
     if (this.#sizes === null) {
       this.lifetime.assertUsable();
@@ -63,14 +63,14 @@ export class OpenLmdbStore {
     return this.#sizes;
   }
 
-  /** Lets reads see a commit that was finished. */
+  /** Makes a finished commit visible to reads. */
   renew(): void {
     this.records.engine.renewReads();
     this.#sizes = null;
     for (const listener of this.commitListeners) listener();
   }
 
-  /** The file keeps the store's name until it is released. */
+  /** Lends the file, which stays at the store's path until it is released. */
   lendFile(): LentFile {
     this.lifetime.assertUsable();
     this.#lentCount++;
@@ -86,7 +86,7 @@ export class OpenLmdbStore {
     };
   }
 
-  /** Resolves when nobody opens the file by its name; true until something else runs. */
+  /** Resolves when all loans of the file are released. This holds only until other code runs. */
   async returned(): Promise<void> {
     this.isRenamePending = true;
     while (this.#lentCount > 0) {
@@ -97,7 +97,7 @@ export class OpenLmdbStore {
     this.isRenamePending = false;
   }
 
-  /** Opens another file, which may take the place of this one. */
+  /** Opens another file as a possible replacement for this one. */
   openOther(path: string): LmdbEngine {
     const expectedBytes = this.#expectedBytes;
     try {
@@ -107,14 +107,15 @@ export class OpenLmdbStore {
     }
   }
 
-  /** For `switchTo`, before another file takes the name. */
+  /** Opens the current file for `switchTo`. Call it before renaming another file over it. */
   holdFile(): OpenFile {
     return this.files.fileSystem.open(this.files.path, "read");
   }
 
   /**
-   * Reads and writes go to `engine` from now on; open views stay with the old one.
-   * @param oldFile - closed behind the old engine, which would otherwise free gigabytes on this thread
+   * Directs further reads and writes to `engine`. Open views keep using the old one.
+   * @param oldFile - closed after the old engine, whose close would otherwise free gigabytes on
+   *   this thread.
    */
   switchTo(engine: LmdbEngine, oldFile: OpenFile): void {
     const old = this.records;

@@ -1,12 +1,15 @@
 /**
- * Records of revisions in ascending order, as a batch holds them. They are rows of numbers in short
- * blocks: the garbage collector would hold the event loop for an object to each record of a large
- * deletion, and so would one long array whenever it grows.
+ * A batch's revision records in ascending order, stored as rows of numbers in small blocks. With
+ * one object per record, garbage collection would block the event loop during a large deletion, and
+ * so would growing a single long array.
  */
 
 import { revisionKey } from "./buckets.ts";
 
-/** Places in a row. The order within a main revision is twice the sub revision, plus 1 for a tombstone. */
+/**
+ * Column offsets in a row. ORDER sorts within a main revision: twice the sub revision, plus 1 for a
+ * tombstone.
+ */
 const MAIN = 0;
 const ORDER = 1;
 const BUFFER = 2;
@@ -19,16 +22,19 @@ const ROW_MASK = (1 << BLOCK_BITS) - 1;
 
 export class RevisionRecords {
   count = 0;
-  /** Of the longest value. */
+  /** Length of the longest value. */
   longestBytes = 0;
   readonly #blocks: number[][] = [];
-  /** Where the values lie; neighbours mostly share one. */
+  /** The buffers backing the values. Adjacent values usually share one. */
   readonly #buffers: ArrayBufferLike[] = [];
   #lastBuffer: ArrayBufferLike | null = null;
   #lastMain = Number.NEGATIVE_INFINITY;
   #lastOrder = 0;
 
-  /** False, and nothing is added, unless it lies behind all others. The value is not copied. */
+  /**
+   * Appends a record without copying its value. Returns false and adds nothing unless it sorts
+   * after all others.
+   */
   append(main: number, sub: number, tombstone: boolean, value: Uint8Array): boolean {
     const order = orderOf(sub, tombstone);
     if (main < this.#lastMain || (main === this.#lastMain && order <= this.#lastOrder))
@@ -58,7 +64,7 @@ export class RevisionRecords {
     return this.#number(at, ORDER) % 2 === 1;
   }
 
-  /** Its key in the bucket, in new memory. */
+  /** Returns the record's bucket key in a new array. */
   key(at: number): Uint8Array {
     return revisionKey({ main: this.main(at), sub: this.sub(at), tombstone: this.isTombstone(at) });
   }
@@ -67,7 +73,7 @@ export class RevisionRecords {
     return this.#number(at, LENGTH);
   }
 
-  /** A new view of it. */
+  /** Returns a new view of the record's value. */
   value(at: number): Uint8Array {
     const block = this.#blocks[at >>> BLOCK_BITS]!;
     const row = (at & ROW_MASK) * ROW_NUMBERS;
@@ -78,7 +84,7 @@ export class RevisionRecords {
   find(main: number, sub: number, tombstone: boolean): Uint8Array | undefined {
     if (main > this.#lastMain || main < this.main(0)) return undefined;
     const order = orderOf(sub, tombstone);
-    // One record for each revision is the rule, so the distance is the position.
+    // There is usually one record per revision, so try the revision offset as the index.
     const guess = main - this.main(0);
     if (guess < this.count && this.#compare(guess, main, order) === 0) return this.value(guess);
     let low = 0;

@@ -1,6 +1,6 @@
 /**
- * The store of a member that runs in another process: what that has committed, read beside it. The
- * engine's lock file tells the member which pages are still being read.
+ * Reads the committed data of a member that is running in another process. LMDB's lock file keeps
+ * the member from reusing pages that are still being read.
  */
 
 import type { FileSystem } from "../file-system.ts";
@@ -29,14 +29,16 @@ export class RunningStore {
     this.#engine = engine;
   }
 
-  /** Of the last commit; 0: nothing was applied yet. */
+  /** The applied index of the last commit, or 0 if nothing has been applied. */
   appliedIndex(): number {
     this.#engine.renewReads();
     const bytes = this.#engine.get("meta", metaKeys.consistentIndex, null);
     return bytes === undefined ? 0 : readUint64(bytes, 0);
   }
 
-  /** Writes the last commit as a store of its own; not synced. Rejects with a StorageError. */
+  /**
+   * Copies the last commit to a new store file, without syncing it. Rejects with a StorageError.
+   */
   async copy(to: string): Promise<void> {
     try {
       await this.#engine.copyCompact(to);

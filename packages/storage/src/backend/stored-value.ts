@@ -1,10 +1,10 @@
 /**
- * The form in which LMDB holds a value: the value, then CRC-32C (4 bytes, LE) over the bucket's
- * name, the key and the value. LMDB pages carry no checksum of their own; this one is checked on
- * every read, and since it covers bucket and key, a record from another place does not pass.
+ * The format of values in LMDB: the value, then a CRC-32C (4 bytes, LE) of the bucket name, key and
+ * value. LMDB pages have no checksums. This one is verified on every read, and because it covers
+ * the bucket and key, it also detects a misplaced record.
  *
- * A key longer than the engine takes is stored as its first bytes and its SHA-256; the value then
- * begins with the whole key, after its length (4 bytes, LE).
+ * A key too long for LMDB is stored as its prefix and its SHA-256. The value then starts with the
+ * key's length (4 bytes, LE) and the full key.
  */
 
 import { createHash } from "node:crypto";
@@ -15,10 +15,13 @@ import { type BucketName, bucketNames } from "./buckets.ts";
 
 export const CHECKSUM_BYTES = 4;
 const DIGEST_BYTES = 32;
-/** Shared by a long key and its neighbours. */
+/** Length of the prefix kept from a long key. Adjacent keys may share it. */
 export const LONG_KEY_PREFIX_BYTES = ENGINE_KEY_BYTES - DIGEST_BYTES;
 
-/** The checksum over a bucket's name and a zero byte: what each of its records continues. */
+/**
+ * The checksum of each bucket's name and a zero byte. It seeds the checksums of the bucket's
+ * records.
+ */
 export const bucketSeeds: { readonly [bucket in BucketName]: number } = (() => {
   const seeds = {} as { [bucket in BucketName]: number };
   for (const bucket of bucketNames) {
@@ -28,7 +31,7 @@ export const bucketSeeds: { readonly [bucket in BucketName]: number } = (() => {
   return seeds;
 })();
 
-/** The checksum of a record; `keyLength` bytes of `key` count. */
+/** Computes a record's checksum, using the first `keyLength` bytes of `key`. */
 export function recordChecksum(
   seed: number,
   key: Uint8Array,
@@ -51,7 +54,7 @@ export function readChecksum(bytes: Uint8Array, at: number): number {
   );
 }
 
-/** The record as the engine holds it: `content`, then its checksum. */
+/** Returns the stored format of a record: `content` followed by its checksum. */
 export function withChecksum(bucket: BucketName, key: Uint8Array, content: Uint8Array): Uint8Array {
   const stored = new Uint8Array(content.length + CHECKSUM_BYTES);
   stored.set(content);
@@ -61,8 +64,8 @@ export function withChecksum(bucket: BucketName, key: Uint8Array, content: Uint8
 }
 
 /**
- * The content of a stored record, a view.
- * @throws CorruptionError where the checksum is not that of this bucket, key and content.
+ * Verifies a stored record and returns a view of its content.
+ * @throws CorruptionError if the checksum does not match the bucket, key and content.
  */
 export function checkedContent(
   file: string,
@@ -80,7 +83,7 @@ export function checkedContent(
   return content;
 }
 
-/** The value that a stored record carries; its checksum has been checked. */
+/** Extracts the value from a stored record whose checksum has already been verified. */
 export function plainValue(key: Uint8Array, stored: Uint8Array): Uint8Array {
   const content = withoutChecksum(stored);
   return isLongKey(key) ? unwrapLongKey(content).value : content;
@@ -94,7 +97,7 @@ export function isLongKey(key: Uint8Array): boolean {
   return key.length >= ENGINE_KEY_BYTES;
 }
 
-/** The key under which the engine holds `key`. */
+/** Returns the key under which LMDB stores `key`. */
 export function engineKey(key: Uint8Array): Uint8Array {
   if (!isLongKey(key)) return key;
   const stored = new Uint8Array(ENGINE_KEY_BYTES);
@@ -103,7 +106,7 @@ export function engineKey(key: Uint8Array): Uint8Array {
   return stored;
 }
 
-/** Puts the whole key in front of the value of a long key. */
+/** Prepends the full key to the value of a long key. */
 export function wrapLongKey(key: Uint8Array, value: Uint8Array): Uint8Array {
   const wrapped = new Uint8Array(4 + key.length + value.length);
   writeChecksum(wrapped, 0, key.length);
@@ -112,7 +115,7 @@ export function wrapLongKey(key: Uint8Array, value: Uint8Array): Uint8Array {
   return wrapped;
 }
 
-/** Takes apart what wrapLongKey made; the checksum has been checked. */
+/** Reverses wrapLongKey. The checksum must already have been verified. */
 export function unwrapLongKey(wrapped: Uint8Array): { key: Uint8Array; value: Uint8Array } {
   const end = 4 + readChecksum(wrapped, 0);
   return { key: wrapped.subarray(4, end), value: wrapped.subarray(end) };

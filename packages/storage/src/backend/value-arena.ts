@@ -1,6 +1,6 @@
 /**
- * Memory for the stored values of a batch: chunks that are filled from the front and used again
- * once the batch is written, so that a put costs a copy and a view, and no large allocation.
+ * Arena allocator for a batch's stored values. Chunks are filled sequentially and reused once the
+ * batch is written, so a put costs a copy and a view but no large allocation.
  */
 
 import { BATCH_CHUNK_BYTES } from "../limits.ts";
@@ -14,7 +14,7 @@ export class ValueArena {
   #chunks: Uint8Array[] = [];
   #spare: Uint8Array[] = [];
 
-  /** A copy of `value` with the checksum behind it; lives until its chunks are reclaimed. */
+  /** Copies `value` and appends the checksum. The result is valid until its chunk is reclaimed. */
   store(value: Uint8Array, checksum: number): Uint8Array {
     const length = value.length + CHECKSUM_BYTES;
     if (length > BATCH_CHUNK_BYTES) {
@@ -36,7 +36,7 @@ export class ValueArena {
     return new Uint8Array(chunk.buffer, at, length);
   }
 
-  /** Begins anew and hands out the chunks filled so far. */
+  /** Resets the arena and returns the chunks filled so far. */
   detach(): Uint8Array[] {
     const chunks = this.#chunks;
     this.#chunks = [];
@@ -45,7 +45,7 @@ export class ValueArena {
     return chunks;
   }
 
-  /** Takes back chunks that nobody reads any more. */
+  /** Returns chunks that are no longer read to the pool. */
   reclaim(chunks: Uint8Array[]): void {
     for (const chunk of chunks) if (this.#spare.length < SPARE_CHUNKS) this.#spare.push(chunk);
   }

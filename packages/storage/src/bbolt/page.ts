@@ -18,11 +18,11 @@ export const META_BYTES = 80;
 export const MAX_PAGE_COUNT = 65_534;
 export const MIN_PAGE_BYTES = 1024;
 export const MAX_PAGE_BYTES = 65_536;
-/** Of bbolt itself; etcd's own keys stay far below. */
+/** bbolt's key size limit. etcd's keys are far shorter. */
 export const MAX_KEY_BYTES = 32_768;
 
 export const PageFlag = { branch: 0x01, leaf: 0x02, meta: 0x04, freelist: 0x10 } as const;
-/** Of a leaf element: the value is a bucket. */
+/** Leaf element flag: the value is a bucket. */
 export const BUCKET_ELEMENT = 0x01;
 
 const MAGIC = 0xed0cdaed;
@@ -33,14 +33,17 @@ const NO_FREELIST = 0xffff_ffff_ffff_ffffn;
 export interface Meta {
   readonly pageBytes: number;
   readonly rootId: number;
-  /** Null: not stored; whatever is not reachable is free. */
+  /** Null if no freelist is stored. All unreachable pages are then free. */
   readonly freelistId: number | null;
   /** The first page id that was never allocated. */
   readonly highWaterMark: number;
   readonly txid: number;
 }
 
-/** The meta page in `page`, or why it is none. `page` holds at least META_BYTES. */
+/**
+ * Decodes a meta page, or returns the reason why it is invalid. `page` must hold at least
+ * META_BYTES.
+ */
 export function decodeMeta(page: Uint8Array): Meta | string {
   const view = new DataView(page.buffer, page.byteOffset, page.byteLength);
   if (view.getUint32(16, true) !== MAGIC) return "wrong magic number";
@@ -69,7 +72,7 @@ export function decodeMeta(page: Uint8Array): Meta | string {
   };
 }
 
-/** A whole meta page with number `id`. */
+/** Encodes a complete meta page with page ID `id`. */
 export function encodeMeta(id: 0 | 1, meta: Meta): Uint8Array {
   const page = new Uint8Array(meta.pageBytes);
   const view = new DataView(page.buffer);

@@ -1,11 +1,11 @@
 /**
- * Reads a bbolt file: a Go member's `db`, a database received from a leader, a saved snapshot
- * (docs/spec/disk-format.md 5). Read-only, and without trust: every offset, count and page id is
- * checked before it is used, keys must ascend over the whole scan, and depth is bounded, so that no
- * file makes it loop, read outside the file, or take memory beyond one page run for each level.
+ * Reads a bbolt file: a Go member's `db`, a database received from a leader, or a saved snapshot
+ * (docs/spec/disk-format.md 5). The file is read-only and untrusted. Every offset, count and page
+ * ID is checked before use, keys must ascend across the whole scan, and the depth is bounded. No
+ * file can therefore cause an infinite loop, an out-of-bounds read, or memory use beyond one page
+ * run per level.
  *
- * What a scan does not see (pages reached twice from different buckets, the list of free pages)
- * is for validator.ts.
+ * validator.ts checks what a scan cannot see: pages reachable from two buckets, and the freelist.
  */
 
 import { CorruptionError, compareBytes } from "@kvorum/base";
@@ -26,10 +26,13 @@ import {
   readUint64,
 } from "./page.ts";
 
-/** Deeper than any tree of two children a branch and 2^53 pages. */
+/** Exceeds the depth of any tree with 2^53 pages and at least two children per branch. */
 const MAX_DEPTH = 60;
 
-/** A page with its overflow, its header checked. For an inline bucket, the image in its value. */
+/**
+ * A page and its overflow pages, with a validated header. For an inline bucket, the page image in
+ * its value.
+ */
 export interface Page {
   readonly id: number;
   readonly bytes: Uint8Array;
@@ -40,7 +43,7 @@ export interface Page {
 
 export interface Bucket {
   readonly name: Uint8Array;
-  /** Null: the bucket is inline. */
+  /** Null if the bucket is inline. */
   readonly rootId: number | null;
   readonly inline: Page | null;
 }
@@ -83,7 +86,9 @@ export class BboltReader {
     return this.buckets().find((bucket) => bytes.equals(bucket.name)) ?? null;
   }
 
-  /** Visits the pairs from `start` on, ascending; views are valid during the visit. */
+  /**
+   * Visits the pairs in ascending order from `start`. The bytes are valid only during the visit.
+   */
   scan(bucket: Bucket, start: Uint8Array, visit: Visit): void {
     this.#walk(bucket.rootId, bucket.inline, start, (key, value, page, flags) => {
       if (flags !== 0) throw this.damage("bbolt: a bucket inside a bucket", page.id);
@@ -100,7 +105,10 @@ export class BboltReader {
     return found;
   }
 
-  /** A page of a tree. @throws CorruptionError unless it is a branch or a leaf with its own id. */
+  /**
+   * Reads a tree page.
+   * @throws CorruptionError unless it is a branch or leaf whose header has the expected ID.
+   */
   treePage(id: number, isRoot: boolean): Page {
     const { bytes, flags, count, overflow } = this.rawPage(id);
     if (flags !== PageFlag.branch && flags !== PageFlag.leaf) {
@@ -111,7 +119,7 @@ export class BboltReader {
     return { id, bytes, isLeaf, count, overflow };
   }
 
-  /** Any page with its overflow, read whole. */
+  /** Reads a page of any type, including its overflow pages. */
   rawPage(id: number): { bytes: Uint8Array; flags: number; count: number; overflow: number } {
     const { pageBytes, highWaterMark } = this.meta;
     if (id < 2 || id >= highWaterMark) throw this.damage(`bbolt: page id ${id} is out of range`, 0);
@@ -133,7 +141,10 @@ export class BboltReader {
     return { bytes, flags, count, overflow };
   }
 
-  /** The key of an element, a view. @throws CorruptionError when it leaves the page. */
+  /**
+   * Returns a view of an element's key.
+   * @throws CorruptionError if the key extends past the page.
+   */
   key(page: Page, index: number): Uint8Array {
     const at = PAGE_HEADER_BYTES + index * ELEMENT_BYTES;
     if (at + ELEMENT_BYTES > page.bytes.length) throw this.#outside(page);
@@ -145,7 +156,7 @@ export class BboltReader {
     return page.bytes.subarray(start, start + length);
   }
 
-  /** The value of a leaf element, a view, and the element's flags. */
+  /** Returns a view of a leaf element's value, and the element's flags. */
   value(page: Page, index: number): { value: Uint8Array; flags: number } {
     const at = PAGE_HEADER_BYTES + index * ELEMENT_BYTES;
     const start = at + readUint32(page.bytes, at + 4) + readUint32(page.bytes, at + 8);
@@ -192,7 +203,7 @@ export class BboltReader {
     return { name, rootId: null, inline: { id: page.id, bytes, isLeaf: true, count, overflow: 0 } };
   }
 
-  /** Depth first from the leaf that may hold `start`. */
+  /** Walks the tree depth-first, starting at the leaf that would contain `start`. */
   #walk(
     rootId: number | null,
     inline: Page | null,
@@ -202,7 +213,7 @@ export class BboltReader {
     const path: { page: Page; index: number }[] = [];
     const enter = (page: Page): void => {
       if (path.length >= MAX_DEPTH) throw this.damage("bbolt: the tree is too deep", page.id);
-      // Only on the way down to `start` is there something to skip.
+      // Elements need skipping only during the initial descent to `start`.
       const isFirst = path.every(({ page: outer, index }) => index === this.#seek(outer, start));
       path.push({ page, index: isFirst ? this.#seek(page, start) : 0 });
     };
@@ -235,7 +246,10 @@ export class BboltReader {
     return this.damage(`bbolt: page ${page.id} has a key out of order`, page.id);
   }
 
-  /** Leaf: the first element at or behind `start`. Branch: the child that may hold it. */
+  /**
+   * For a leaf, returns the first element at or after `start`. For a branch, the child that would
+   * contain it.
+   */
   #seek(page: Page, start: Uint8Array): number {
     let low = 0;
     let high = page.count;
@@ -266,7 +280,7 @@ function readMeta(file: OpenFile): Meta {
   const zero = consider(first);
   if (zero !== null) consider(file.read(zero.pageBytes, META_BYTES));
   else {
-    // Without the first one the page size is unknown, and with it where the second one is.
+    // Without a valid first meta page, the page size and thus the second one's offset are unknown.
     for (let offset = MIN_PAGE_BYTES; offset <= MAX_PAGE_BYTES; offset *= 2) {
       const meta = consider(file.read(offset, META_BYTES));
       if (meta !== null && meta.pageBytes === offset) break;

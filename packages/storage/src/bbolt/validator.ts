@@ -1,8 +1,9 @@
 /**
- * The whole check of a bbolt file, for one that somebody else made (docs/spec/disk-format.md 5.8):
- * every reachable page id below the high-water mark, right id and type, no page reached twice, keys
- * ordered within pages and between parents and children, and, where a freelist is stored, every
- * page either reachable or free. A generator, so that the caller can do other things in between.
+ * Full validation of a bbolt file from an external source (docs/spec/disk-format.md 5.8). Every
+ * reachable page must be below the high-water mark, have the right ID and type, and be reached only
+ * once. Keys must be ordered within pages and between parents and children. If a freelist is
+ * stored, every page must be either reachable or free. It is a generator so that the caller can
+ * time-slice it.
  */
 
 import { compareBytes } from "@kvorum/base";
@@ -12,7 +13,7 @@ import type { BboltReader, Page } from "./reader.ts";
 export interface BboltSummary {
   readonly pagesCount: number;
   readonly reachablePagesCount: number;
-  /** Pages that hold nothing. */
+  /** Number of unused pages. */
   readonly freePagesCount: number;
 }
 
@@ -20,7 +21,7 @@ export interface BboltSummary {
 const PAGES_PER_SLICE = 256;
 const MAX_DEPTH = 60;
 
-/** @throws CorruptionError at the first fault. */
+/** @throws CorruptionError at the first problem. */
 export function* validateBbolt(reader: BboltReader): Generator<void, BboltSummary, void> {
   const { highWaterMark, freelistId, rootId } = reader.meta;
   const reached = new Uint8Array(Math.ceil(highWaterMark / 8));
@@ -44,7 +45,7 @@ export function* validateBbolt(reader: BboltReader): Generator<void, BboltSummar
       if (page.isLeaf) reader.value(page, i);
       if (previous !== null) {
         const order = compareBytes(key, previous);
-        // The first key may equal the parent's, which names the smallest key of the child.
+        // The first key may equal the parent's separator, which is the child's smallest key.
         if (order < 0 || (order === 0 && i > 0)) {
           throw reader.damage(`bbolt: page ${page.id} has a key out of order`, page.id);
         }

@@ -1,10 +1,10 @@
 /**
- * Writes a bbolt file in one pass from sorted pairs (docs/spec/disk-format.md 5.7), the form in
- * which a Go member and the Go tools take a database. Pages are packed full and leave in the order
- * of their ids; only the last separators of each level stay in memory. The meta pages come last, so a
- * file whose writing was interrupted is not one.
+ * Writes a bbolt file, the database format of Go members and Go tools, in one pass from sorted
+ * pairs (docs/spec/disk-format.md 5.7). Pages are packed full and written in ID order. Only the
+ * latest separators of each level stay in memory. The meta pages are written last, so an
+ * interrupted write does not leave a valid file.
  *
- * No freelist is stored, as etcd does on Linux: nothing is free.
+ * As with etcd on Linux, no freelist is stored. There are no free pages.
  */
 
 import { assert, compareBytes } from "@kvorum/base";
@@ -24,7 +24,10 @@ import {
 
 const TXID = 2;
 const OUTPUT_BYTES = 256 << 10;
-/** Pages of one level that wait for their parents: those of a large tree are not all left to its end. */
+/**
+ * Parent pages are written once this many pages of a level are pending, so that a large tree does
+ * not defer them all to the end.
+ */
 const WAITING_CHILDREN = 512;
 
 interface Element {
@@ -33,7 +36,7 @@ interface Element {
   readonly flags: number;
 }
 
-/** A page that was written, by its smallest key. */
+/** A written page and its smallest key. */
 interface Child {
   readonly key: Uint8Array;
   readonly id: number;
@@ -43,7 +46,7 @@ export class BboltWriter {
   readonly #file: OpenFile;
   readonly #pageBytes: number;
   #nextId = 2;
-  /** Complete pages that wait to be written, from `#outputId` on. */
+  /** Buffer of complete pages not yet written, starting at page `#outputId`. */
   #output = new Uint8Array(OUTPUT_BYTES);
   #outputBytes = 0;
   #outputId = 2;
@@ -66,7 +69,8 @@ export class BboltWriter {
   }
 
   /**
-   * Keys of a bucket must ascend. The bytes are copied before the call returns or kept unchanged.
+   * Adds a pair. Keys must ascend within a bucket. The bytes are either copied before the call
+   * returns or retained unchanged.
    */
   add(key: Uint8Array, value: Uint8Array): void {
     this.#addElement(this.#tree!, { key: key.slice(), value, flags: 0 });
@@ -77,7 +81,7 @@ export class BboltWriter {
     const { elements } = tree;
     let value: Uint8Array;
     if (tree.levels.length === 0 && tree.bytes <= this.#pageBytes / 4) {
-      // An inline bucket has a page image without an id behind its header.
+      // In an inline bucket, the header is followed by a page image without an ID.
       value = new Uint8Array(BUCKET_HEADER_BYTES + tree.bytes);
       writeLeaf(value, { at: BUCKET_HEADER_BYTES, id: 0, overflow: 0, elements });
     } else {
@@ -90,12 +94,12 @@ export class BboltWriter {
     this.#tree = null;
   }
 
-  /** Bytes written and not synced; the caller of a large export syncs now and then. */
+  /** Bytes written but not synced. During a large export, the caller should sync periodically. */
   get unsyncedBytes(): number {
     return this.#unsyncedBytes;
   }
 
-  /** Syncs what was written, off this thread. */
+  /** Syncs the written data without blocking this thread. */
   sync(): Promise<void> {
     this.#unsyncedBytes = 0;
     return new Promise((resolve, reject) => {
@@ -118,7 +122,7 @@ export class BboltWriter {
       freelistId: null,
       highWaterMark: this.#nextId,
     };
-    // All that the meta pages point to must be on the disk before they are.
+    // All pages that the meta pages reference must be durable before the meta pages are written.
     await this.sync();
     this.#file.write(0, encodeMeta(0, { ...meta, txid: TXID }));
     this.#file.write(this.#pageBytes, encodeMeta(1, { ...meta, txid: TXID - 1 }));
@@ -154,17 +158,17 @@ export class BboltWriter {
     const level = (tree.levels[height] ??= []);
     if (level.push(child) % WAITING_CHILDREN !== 0) return;
     const groups = this.#groups(level);
-    // The last one may not be full.
+    // Keep the last group pending, because it may not be full.
     tree.levels[height] = groups.pop()!;
     for (const group of groups) this.#addChild(tree, height + 1, this.#writeBranchPage(group));
   }
 
-  /** Writes what is left of the leaves and the levels above; returns the id of the root. */
+  /** Writes the remaining leaf and branch pages and returns the root's ID. */
   #finishTree(tree: Tree): number {
     if (tree.elements.length > 0 || tree.levels.length === 0) this.#writeLeafPage(tree);
     for (let height = 0; ; height++) {
       const level = tree.levels[height]!;
-      // A level with parents has kept two pages at least.
+      // A level that already has parent pages always has at least two pages pending.
       if (level.length === 1) return level[0]!.id;
       for (const group of this.#groups(level)) {
         this.#addChild(tree, height + 1, this.#writeBranchPage(group));
@@ -172,7 +176,7 @@ export class BboltWriter {
     }
   }
 
-  /** Packs children into pages, two at least in each. */
+  /** Packs children into pages of at least two each. */
   #groups(children: readonly Child[]): Child[][] {
     const groups: Child[][] = [];
     let group: Child[] = [];
@@ -217,7 +221,7 @@ export class BboltWriter {
     return { key: children[0]!.key, id };
   }
 
-  /** An empty page, to be filled before the next one is asked for. */
+  /** Allocates a zeroed page, which must be filled before the next allocation. */
   #allocate(bytes: number): { id: number; page: Uint8Array; overflow: number } {
     const slots = Math.ceil(bytes / this.#pageBytes);
     const length = slots * this.#pageBytes;
@@ -239,19 +243,22 @@ export class BboltWriter {
   }
 }
 
-/** The leaf that is being filled, and the written pages without a parent, from the leaves upwards. */
+/**
+ * A tree under construction: the current leaf, and the written pages that have no parent yet, by
+ * level from the leaves up.
+ */
 class Tree {
   elements: Element[] = [];
   bytes = PAGE_HEADER_BYTES;
   lastKey: Uint8Array | null = null;
   readonly levels: Child[][] = [];
-  /** One memory for the values of leaf after leaf: one for each would keep the garbage collector busy. */
+  /** Value buffer reused for every leaf, to avoid garbage collection pressure. */
   #values = new Uint8Array(0);
 
-  /** A copy of the next element's value, until its leaf is written. */
+  /** Copies the next element's value. The copy is valid until its leaf is written. */
   keep(value: Uint8Array): Uint8Array {
     const end = this.bytes + value.length;
-    // Earlier values stay where they are.
+    // Earlier values stay in the old buffer.
     if (end > this.#values.length) this.#values = new Uint8Array(2 * end);
     this.#values.set(value, this.bytes);
     return this.#values.subarray(this.bytes, end);

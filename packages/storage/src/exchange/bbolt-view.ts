@@ -1,6 +1,6 @@
 /**
- * A bbolt file as a view of a store, for tools that look into one without importing it. The file is
- * only read; nobody may write to it meanwhile.
+ * A read-only store view of a bbolt file, for tools that inspect one without importing it. The file
+ * must not be modified while the view is in use.
  */
 
 import { bytesToUtf8, compareBytes } from "@kvorum/base";
@@ -37,7 +37,7 @@ export class BboltView implements BackendView {
     });
   }
 
-  /** Reads the whole bucket. */
+  /** Counts the records by scanning the whole bucket. */
   count(bucket: BucketName): number {
     let count = 0;
     this.scan(bucket, { start: new Uint8Array(0), end: null }, () => {
@@ -47,6 +47,6 @@ export class BboltView implements BackendView {
     return count;
   }
 
-  /** The file is its opener's to close. */
+  /** No-op: the caller that opened the file closes it. */
   close(): void {}
 }

@@ -1,7 +1,7 @@
 /**
- * How a member gets its backend: by opening the store in a directory, and by building another one
- * from a bbolt file that takes its place. The member sees only this, so that the simulator can
- * give it a backend in memory.
+ * A member's backend factory. It opens the store in a directory, or builds a replacement from a
+ * bbolt file. The member depends only on this interface, so the simulator can supply an in-memory
+ * backend.
  */
 
 import { endianness } from "node:os";
@@ -22,7 +22,7 @@ import type { FileSystem } from "../file-system.ts";
 import { buildStore, giveWay } from "./exchange.ts";
 
 export interface BackendEngine {
-  /** Opens the store in the directory member/snap, or makes an empty one. */
+  /** Opens the store in the member/snap directory, or creates an empty one. */
   open(options: { directory: string; onFailure: (error: unknown) => void }): Backend;
   /**
    * Builds a store from the bbolt file at `path`, next to the store in `directory`. That store may be
@@ -36,16 +36,17 @@ export interface BackendEngine {
     amend?: Amendment;
     signal?: AbortSignal | undefined;
   }): Promise<BuiltStore>;
-  /** Copies in the engine's own format, where it has one. */
+  /** Support for copies in the engine's native format, if it has one. */
   readonly copies?: StoreCopies;
 }
 
 /**
- * A whole store as one file of the engine: much cheaper to write and to take than a bbolt file, and
- * with the key index's checkpoint, but only for members of the same kind on the same machine type.
+ * Copies of a whole store as one file in the engine's native format. They are much cheaper to write
+ * and install than a bbolt file and include the key index checkpoint, but work only between members
+ * with the same implementation and architecture.
  */
 export interface StoreCopies {
-  /** Names the format, machine included. */
+  /** Identifies the format, including the architecture. */
   readonly format: string;
   /**
    * Commits, and opens the content of `backend`, which must be of this engine, as one file. Writes
@@ -63,12 +64,12 @@ export interface StoreCopies {
 
 const INDEX_BYTES = 8;
 const LOCK_SUFFIX = "-lock";
-/** LMDB's files are as the machine's memory is. */
+/** LMDB files use the host's byte order and word size. */
 const LMDB_COPY_FORMAT = `lmdb-1-${endianness()}64`;
 
 /**
- * The engine of members on disk.
- * @param ports.isSynced - false: commits are not synced, and nothing survives a power failure.
+ * Creates the engine for members that store their data on disk.
+ * @param ports.isSynced - if false, commits are not synced and nothing survives a power failure.
  * @param ports.expectedBytes - see LmdbBackendOptions
  * @param ports.openCommitThread - see LmdbBackendOptions
  */

@@ -1,11 +1,11 @@
 /**
- * Between our store and bbolt files: export for `snapshot save`, for peers and for handing a
- * directory back to a Go member; import of a Go member's `db`, of a received database and of a
- * saved snapshot. Both work in slices and give way between them.
+ * Converts between Kvorum's store and bbolt files. Export serves `snapshot save`, peers, and
+ * handing a directory back to a Go member. Import reads a Go member's `db`, a received database or
+ * a saved snapshot. Both are time-sliced.
  *
- * The import builds a new store beside the present one and takes its place in one rename, so a
- * crash leaves the old store or the whole new one. Bucket `kvorum` is never exported, and an
- * import leaves it empty: what it holds is derived from the rest.
+ * An import builds a new store next to the current one and replaces it with a single rename, so a
+ * crash leaves either the old store or the complete new one. The `kvorum` bucket is never exported,
+ * and an import leaves it empty, because its contents are derived from the other buckets.
  */
 
 import { join } from "node:path";
@@ -37,33 +37,36 @@ import { StorageError } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
 import { exportedView } from "./exported-view.ts";
 
-/** Begins with `tmp`, so that every start removes what an interrupted import left. */
+/** The `tmp` prefix makes startup remove the leftovers of an interrupted import. */
 const IMPORT_DIRECTORY = "tmp-import";
-/** A slice of work between two turns ends at the first of these. */
+/** The work yields to the event loop when it reaches either limit. */
 const PAIRS_PER_SLICE = 500;
 const BYTES_PER_SLICE = 512 << 10;
-/** Bytes of an export after which it is synced, so that the last sync has little to do. */
+/** An export syncs after this many bytes, to keep the final sync short. */
 const BYTES_PER_SYNC = 16 << 20;
-/** A transaction of an import ends at the first of these. */
+/** An import commits when it reaches either limit. */
 const PAIRS_PER_COMMIT = 10_000;
 const BYTES_PER_COMMIT = 16 << 20;
 
-/** The ten buckets that etcd creates at its first start. */
+/** The ten buckets that etcd creates on first startup. */
 export const exportedBuckets: readonly BucketName[] = bucketNames.filter(
   (name) => name !== "kvorum",
 );
 
 /**
- * Writes the view, as `exportedView` has it, as a bbolt file at `path`, which must not exist, and
- * syncs it.
- * @returns its length in bytes. On an error the unfinished file is removed.
+ * Writes the view, filtered by `exportedView`, to a bbolt file at `path` and syncs it. The file
+ * must not exist. On failure the partial file is removed.
+ * @returns the file size in bytes.
  */
 export async function exportBbolt(options: {
   view: Pick<BackendView, "scan">;
   fileSystem: FileSystem;
   path: string;
   timers: Timers;
-  /** Ends the export at its next pause; it rejects with the reason and leaves no file. */
+  /**
+   * Aborts the export at its next yield point. It then rejects with the abort reason and leaves no
+   * file.
+   */
   signal?: AbortSignal | undefined;
 }): Promise<number> {
   const { fileSystem, path } = options;
@@ -106,7 +109,10 @@ export async function exportBbolt(options: {
   }
 }
 
-/** Names of users and roles can be: our own store takes them, and etcd ends on them. */
+/**
+ * User and role names can exceed bbolt's key size limit. Kvorum's store accepts them, but etcd
+ * crashes.
+ */
 function tooLong(path: string, bucket: BucketName, key: Uint8Array): StorageError {
   const start = JSON.stringify(bytesToUtf8(key.subarray(0, 32)));
   return new StorageError("unusable", {
@@ -120,9 +126,9 @@ function tooLong(path: string, bucket: BucketName, key: Uint8Array): StorageErro
 }
 
 /**
- * Makes the bbolt file at `path` the store in `directory`, replacing the one that is there, if any.
- * No backend may be open on the directory.
- * @throws CorruptionError before anything is changed when the file is not sound.
+ * Imports the bbolt file at `path` as the store in `directory`, replacing any existing store. No
+ * backend may be open on the directory.
+ * @throws CorruptionError if the file is corrupt, before anything is changed.
  */
 export async function importBbolt(options: ImportOptions): Promise<ImportResult> {
   const { install, discard: _, content: __, ...result } = await buildStore(options);
@@ -132,18 +138,21 @@ export async function importBbolt(options: ImportOptions): Promise<ImportResult>
 
 export interface ImportOptions {
   readonly path: string;
-  /** The directory member/snap. */
+  /** The member/snap directory. */
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly timers: Timers;
   readonly amend?: Amendment;
-  /** Ends the import at its next pause; it rejects with the reason and changes nothing. */
+  /**
+   * Aborts the import at its next yield point. It then rejects with the abort reason and changes
+   * nothing.
+   */
   readonly signal?: AbortSignal | undefined;
 }
 
 /**
- * The slow part of an import: checks the file and builds a store from it beside the present one,
- * which may be in use meanwhile. One at a time for each directory.
+ * The slow part of an import: validates the file and builds a store from it next to the current
+ * store, which may stay in use. Only one build may run per directory at a time.
  */
 export async function buildStore(options: ImportOptions): Promise<BuiltStore> {
   const { directory, fileSystem, timers, signal } = options;
@@ -186,7 +195,7 @@ async function fill(
   options: Omit<ImportOptions, "path">,
 ): Promise<ImportResult> {
   const { directory, fileSystem, timers } = options;
-  // A failure reaches the flush that waits for it.
+  // Failures are reported through the pending flush.
   const backend = LmdbBackend.open({
     directory,
     fileSystem,
@@ -202,7 +211,7 @@ async function fill(
   }
 }
 
-/** The same into a backend in memory; `install` has nothing to do there. */
+/** Like `buildStore`, but builds into an in-memory backend. `install` is a no-op. */
 export async function buildInMemory(options: {
   path: string;
   fileSystem: FileSystem;
@@ -279,7 +288,7 @@ async function copyInto(
   return result;
 }
 
-/** CRC-32C over the keys and values of each of etcd's buckets in a file, in slices. */
+/** Computes the CRC-32C of the keys and values of each etcd bucket in a file. Time-sliced. */
 export async function databaseChecksums(
   reader: BboltReader,
   timers: Timers,
@@ -294,7 +303,7 @@ export async function databaseChecksums(
   return checksums;
 }
 
-/** The buckets whose content has another checksum, in slices. */
+/** Returns the buckets whose contents do not match `checksums`. Time-sliced. */
 export async function differingBuckets(
   store: Pick<Backend, "scan">,
   checksums: ReadonlyMap<BucketName, number>,
@@ -330,12 +339,15 @@ async function checksumOf(scan: Scan, timers: Timers): Promise<number> {
   return checksum;
 }
 
-/** In bucket `kvorum`: which state of which file the store was made from. */
+/**
+ * Key in the `kvorum` bucket that identifies the file, and its state, from which the store was
+ * imported.
+ */
 const originKey = utf8ToBytes("origin");
 
 function originOf(reader: BboltReader): Uint8Array {
   const { txid, rootId, highWaterMark, pageBytes } = reader.meta;
-  // Files that this package wrote all have one transaction number, so what they hold counts too.
+  // All files written by this package have the same txid, so hash their `meta` bucket too.
   let state = 0;
   for (const bucket of reader.buckets()) {
     if (bytesToUtf8(bucket.name) !== "meta") continue;
@@ -347,7 +359,7 @@ function originOf(reader: BboltReader): Uint8Array {
   return utf8ToBytes(JSON.stringify({ txid, rootId, highWaterMark, pageBytes, state }));
 }
 
-/** Whether the store was made from the bbolt file at `path` as it is now. */
+/** Whether the store was imported from the bbolt file at `path` in its current state. */
 export function isMadeFrom(backend: Backend, fileSystem: FileSystem, path: string): boolean {
   const file = fileSystem.open(path, "read");
   try {
@@ -364,7 +376,7 @@ function durable(backend: Backend): Promise<void> {
   });
 }
 
-/** Rejects with the signal's reason if it was aborted by the time that the work may go on. */
+/** Yields to the event loop, then rejects with the signal's reason if it has been aborted. */
 export async function giveWay(options: {
   readonly timers: Timers;
   readonly signal?: AbortSignal | undefined;

@@ -1,7 +1,7 @@
 /**
- * A store as Go members may have it: without what remained of leases at their last checkpoint. With
- * etcd's default flags they start leases from that, but do not take it back when a lease is renewed,
- * which would then end in spite of its renewals.
+ * A view of a store for export to Go members, with each lease's checkpointed remaining TTL removed.
+ * With etcd's default flags, Go members start a lease from that value but do not clear it on
+ * renewal, so the lease would expire despite being renewed.
  */
 
 import { DecodeError, leasepb } from "@kvorum/proto";
@@ -23,7 +23,7 @@ function withoutRemainingTime(value: Uint8Array): Uint8Array {
     const lease = leasepb.decodeLease(value);
     return lease.RemainingTTL === 0 ? value : leasepb.encodeLease({ ...lease, RemainingTTL: 0 });
   } catch (error) {
-    // It goes out as it is; whoever reads it says what is wrong with it.
+    // Export the record unchanged and let its reader report the error.
     if (error instanceof DecodeError) return value;
     throw error;
   }

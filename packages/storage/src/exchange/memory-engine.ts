@@ -1,4 +1,4 @@
-/** The engine of members that keep nothing on disk. Stores live as long as this object. */
+/** The engine for members without disk storage. Stores live as long as this object. */
 
 import type { Timers } from "@kvorum/base";
 import { MemoryBackend } from "../backend/memory-backend.ts";
@@ -7,7 +7,7 @@ import type { BackendEngine } from "./engine.ts";
 import { buildInMemory } from "./exchange.ts";
 
 export function memoryEngine(ports: { fileSystem: FileSystem; timers: Timers }): BackendEngine {
-  /** By directory, so that a member that starts again finds its own. */
+  /** Keyed by directory, so that a restarted member finds its store. */
   const stores = new Map<string, MemoryBackend>();
   return {
     open: ({ directory }) => {

@@ -1,10 +1,10 @@
 /**
- * The database of a Go member becomes ours: member/snap/db is imported into our store and then
- * renamed to `db.imported`, so that nobody takes it for the member's state again. It is never
- * written to, and its content stays whole under the new name.
+ * Takes over a Go member's database. member/snap/db is imported into Kvorum's store and then
+ * renamed to `db.imported`, so that it is never mistaken for the member's current state. The file
+ * is never modified.
  *
- * A crash leaves either the database alone or the finished store beside it; the mark that an import
- * leaves in the store tells which file it came from, and the next start only renames.
+ * A crash leaves either the database alone or the finished store next to it. In the second case the
+ * store's origin record identifies the source file, and the next startup only does the rename.
  */
 
 import { join } from "node:path";
@@ -20,22 +20,22 @@ import type { BackendEngine } from "./engine.ts";
 import { differingBuckets, isMadeFrom } from "./exchange.ts";
 
 export interface TakeOverOptions {
-  /** The directory member/snap. */
+  /** The member/snap directory. */
   readonly directory: string;
   readonly fileSystem: FileSystem;
   readonly timers: Timers;
   readonly engine: BackendEngine;
-  /** The file to import in place of `db`: a received database that was to replace it. */
+  /** The file to import instead of `db`: a received database that was about to replace it. */
   readonly source?: string;
-  /** Runs when the new store holds what the file held. */
+  /** Runs once the new store is verified to match the file. */
   readonly amend?: Amendment;
 }
 
 /**
- * Imports `db` and retires it. Nobody may have it open for writing, and no backend may be open on
- * the directory.
- * @throws CorruptionError where the file is not sound; StorageError `unusable` where it holds
- * buckets that etcd does not have. Nothing is changed then.
+ * Imports `db` and renames it. No process may have it open for writing, and no backend may be open
+ * on the directory.
+ * @throws CorruptionError if the file is corrupt, or StorageError `unusable` if it has buckets
+ *   unknown to etcd. Nothing is changed in either case.
  */
 export async function takeOverDatabase(options: TakeOverOptions): Promise<ImportResult> {
   const { directory, fileSystem, timers, engine, amend } = options;
@@ -66,12 +66,13 @@ export async function takeOverDatabase(options: TakeOverOptions): Promise<Import
 }
 
 /**
- * Ends a take-over that a crash interrupted behind the import.
- * @throws StorageError `unusable` when our store did not come from the files that are there.
+ * Completes a takeover that crashed after the import.
+ * @throws StorageError `unusable` if the Kvorum store was not imported from any of the existing
+ *   files.
  */
 export async function finishTakeOver(
   options: Pick<TakeOverOptions, "directory" | "fileSystem" | "engine"> & {
-    /** Files besides `db` that the store may have been made from. */
+    /** Files other than `db` from which the store may have been imported. */
     readonly otherSources: readonly string[];
   },
 ): Promise<void> {
@@ -89,8 +90,9 @@ export async function finishTakeOver(
 }
 
 /**
- * Somebody started a Go etcd on our directory, or copied a database into it. Both stores follow one
- * log, so the one that is further on has all that the other has; but what was meant is not ours to say.
+ * Builds the error for a directory on which Go etcd was started, or into which a database was
+ * copied. Both stores follow the same log, so the newer one includes the older, but the operator
+ * must decide which to keep.
  */
 function twoStores(fileSystem: FileSystem, directory: string, ownIndex: number): StorageError {
   const goIndex = appliedIndexOf(fileSystem, join(directory, BBOLT_FILE));
@@ -107,7 +109,7 @@ function twoStores(fileSystem: FileSystem, directory: string, ownIndex: number):
   });
 }
 
-/** 0 for a database that was never used, or cannot be read. */
+/** Returns the database's applied index, or 0 if it was never used or is unreadable. */
 function appliedIndexOf(fileSystem: FileSystem, path: string): number {
   const file = fileSystem.open(path, "read");
   try {

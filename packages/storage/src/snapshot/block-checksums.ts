@@ -1,12 +1,10 @@
 /**
- * Checksums of a file that has none of its own: CRC-32C of each 64 KiB, so that damage is found with
- * its place. They are kept in a file beside it:
+ * Checksums for a file that has none built in: one CRC-32C per 64 KiB block, so that corruption can
+ * be located. They are stored in a sidecar file:
  *
- * ```
- * 0  CRC-32C of all that follows (4 bytes, LE)
- * 4  size of the file in bytes (8, LE)
- * 12 CRC-32C of each block, the last one shorter (4 each, LE)
- * ```
+ *   0  CRC-32C of all that follows (4 bytes, LE)
+ *   4  size of the file in bytes (8, LE)
+ *   12 CRC-32C of each block; the last block may be shorter (4 each, LE)
  */
 
 import { CorruptionError } from "@kvorum/base";
@@ -16,7 +14,7 @@ import type { OpenFile } from "../file-system.ts";
 export const CHECKED_BLOCK_BYTES = 64 << 10;
 const HEAD_BYTES = 12;
 
-/** Takes the bytes of a file in order, in pieces of any size. */
+/** Computes block checksums from a file's bytes, supplied in order in chunks of any size. */
 export class BlockChecksums {
   readonly #blocks: number[] = [];
   #crc = 0;
@@ -34,7 +32,7 @@ export class BlockChecksums {
     }
   }
 
-  /** The content of the file beside it. */
+  /** Returns the contents of the sidecar file. */
   finish(): Uint8Array {
     if (this.#blockBytes > 0) this.#endBlock();
     const bytes = new Uint8Array(HEAD_BYTES + 4 * this.#blocks.length);
@@ -52,7 +50,7 @@ export class BlockChecksums {
   }
 }
 
-/** @throws CorruptionError naming the file, and the block of it that is damaged. */
+/** @throws CorruptionError with the file name and the offset of the corrupt block. */
 export function checkBlocks(file: OpenFile, checksums: OpenFile): void {
   const bytes = checksums.read(0, checksums.sizeBytes());
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -1,10 +1,10 @@
 /**
- * The `.snap` files of a member (docs/spec/disk-format.md 4.1, 3.6 and 3.9):
- * `<term %016x>-<index %016x>.snap` holds `{1 crc, 2 data}`, data being a raftpb.Snapshot and crc
- * its CRC-32C. Lexical order is age order.
+ * A member's `.snap` files (docs/spec/disk-format.md 4.1, 3.6 and 3.9). `<term %016x>-<index
+ * %016x>.snap` holds `{1 crc, 2 data}`, where data is a raftpb.Snapshot and crc is its CRC-32C. The
+ * names sort from oldest to newest.
  *
- * A file is written under a temporary name, synced and renamed, so a `.snap` name never stands for
- * half a file. One that fails its checksum is renamed to `.broken`, and the next older one is used.
+ * A file is written under a temporary name, synced and renamed, so a `.snap` file is never partial.
+ * A file that fails its checksum is renamed to `.broken`, and the next older one is used.
  */
 
 import { join } from "node:path";
@@ -23,12 +23,12 @@ export interface SnapshotName {
   readonly index: number;
 }
 
-/** What a member starts from. */
+/** The snapshot from which a member starts. */
 export interface StartSnapshot {
   readonly marker: SnapshotMarker;
   /** The configuration at that index; null only at index 0, where the log creates it. */
   readonly confState: raftpb.ConfState | null;
-  /** The file of that index where there is a good one; it carries the membership tree. */
+  /** The snapshot file at that index, if a valid one exists. It contains the membership tree. */
   readonly file: raftpb.Snapshot | null;
 }
 
@@ -45,7 +45,7 @@ export class SnapshotFiles {
   constructor(options: {
     fileSystem: FileSystem;
     directory: string;
-    /** Told of each file that is renamed to `.broken`. */
+    /** Called for each file that is renamed to `.broken`. */
     onBroken?: (file: { path: string; reason: string }) => void;
   }) {
     this.#fileSystem = options.fileSystem;
@@ -85,7 +85,7 @@ export class SnapshotFiles {
     return names.reverse();
   }
 
-  /** Durable on return. Must be called, and return, before the log gets the snapshot record. */
+  /** Saves the snapshot durably. Must return before the snapshot record is written to the WAL. */
   save(snapshot: raftpb.Snapshot): string {
     const { file, path } = this.#writeTemporary(snapshot);
     try {
@@ -99,8 +99,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * The same with the syncs in the thread pool. Calls back when the file is durable, or with the
-   * error; never before this has returned. Only then may the log get the snapshot record.
+   * Like `save`, but syncs on the thread pool. Calls back when the file is durable, or with the
+   * error, but never synchronously. Only then may the snapshot record be written to the WAL.
    */
   saveAsync(snapshot: raftpb.Snapshot, callback: (error: Error | null) => void): void {
     const { file, path } = this.#writeTemporary(snapshot);
@@ -119,12 +119,15 @@ export class SnapshotFiles {
     });
   }
 
-  /** Where the file of a snapshot is, or would be. */
+  /** Returns the path of a snapshot's file, whether or not it exists. */
   path(marker: SnapshotMarker): string {
     return join(this.#directory, nameOf(marker));
   }
 
-  /** The snapshot of one file, or null when it is not there or is (now) renamed to `.broken`. */
+  /**
+   * Loads a snapshot. Returns null if the file is missing or corrupt; a corrupt file is renamed to
+   * `.broken`.
+   */
   load(marker: SnapshotMarker): raftpb.Snapshot | null {
     const path = this.path(marker);
     if (this.#fileSystem.status(path) === null) return null;
@@ -137,8 +140,8 @@ export class SnapshotFiles {
   }
 
   /**
-   * Chooses where to start from the log's snapshot records at or below the commit index. The last
-   * record counts if it carries the configuration, or if its file does; else the one before it.
+   * Chooses the starting snapshot among the WAL's snapshot records at or below the commit index.
+   * Uses the newest record that has a configuration, either in the record or in its file.
    */
   choose(records: readonly walpb.Snapshot[]): StartSnapshot {
     for (let i = records.length - 1; i >= 0; i--) {
@@ -161,7 +164,7 @@ export class SnapshotFiles {
     return [...snapshots, ...databases].map(({ name }) => name);
   }
 
-  /** Removes received databases that a snapshot at `index` has made useless. */
+  /** Removes received databases made obsolete by a snapshot at `index`. */
   removeDatabasesBelow(index: number): string[] {
     const names = this.databases()
       .filter((database) => database.index < index)
@@ -170,7 +173,7 @@ export class SnapshotFiles {
     return names;
   }
 
-  /** Removes one, with its checksums. */
+  /** Removes a received database and its checksum file. */
   removeDatabase(path: string): void {
     this.#fileSystem.remove(path);
     const checksums = path + CHECKSUMS_SUFFIX;
@@ -178,9 +181,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Keeps the checksums of a database (BlockChecksums) beside it. Their bytes are durable on
-   * return, their name with the next sync of the directory, which the name of the database needs as
-   * well.
+   * Saves a database's checksums (BlockChecksums) in a sidecar file. The contents are durable on
+   * return. The directory entry becomes durable with the next directory sync, which the database's
+   * own entry also needs.
    */
   saveChecksums(path: string, checksums: Uint8Array): void {
     this.#fileSystem.remove(path + CHECKSUMS_SUFFIX);
@@ -194,8 +197,9 @@ export class SnapshotFiles {
   }
 
   /**
-   * Compares a database with its checksums; one without them, such as a Go member's, passes.
-   * @throws CorruptionError naming file and offset.
+   * Verifies a database against its checksum file. A database without one, such as a Go member's,
+   * passes.
+   * @throws CorruptionError with the file name and offset.
    */
   checkDatabase(path: string): void {
     if (this.#fileSystem.status(path + CHECKSUMS_SUFFIX) === null) return;
@@ -212,17 +216,17 @@ export class SnapshotFiles {
     }
   }
 
-  /** Where a database received from the leader for the snapshot at `index` is kept: bbolt. */
+  /** Returns the path for a bbolt database received from the leader for the snapshot at `index`. */
   databasePath(index: number): string {
     return join(this.#directory, `${hex16(index)}.snap.db`);
   }
 
-  /** The same for one in the backend's own format. */
+  /** Like `databasePath`, for a database in the backend's native format. */
   copyPath(index: number): string {
     return join(this.#directory, `${hex16(index)}.snap.mdb`);
   }
 
-  /** Written, not synced. The caller closes the file. */
+  /** Writes the snapshot to a temporary file without syncing it. The caller closes the file. */
   #writeTemporary(snapshot: raftpb.Snapshot): { file: OpenFile; path: string } {
     const marker = snapshot.metadata ?? { term: 0, index: 0 };
     const data = raftpb.encodeSnapshot(snapshot);
@@ -239,7 +243,7 @@ export class SnapshotFiles {
     return { file, path: this.path(marker) };
   }
 
-  /** Databases received from a leader that were not removed, newest first. */
+  /** Lists the remaining databases received from a leader, newest first. */
   databases(): { name: string; index: number }[] {
     const databases: { name: string; index: number }[] = [];
     for (const name of this.#fileSystem.list(this.#directory)) {
@@ -254,7 +258,7 @@ function nameOf({ term, index }: SnapshotMarker): string {
   return `${hex16(term)}-${hex16(index)}.snap`;
 }
 
-/** The snapshot in a file, or why it is no snapshot. */
+/** Returns the snapshot in a file, or the reason why the file is invalid. */
 export function readSnapshotFile(fileSystem: FileSystem, path: string): raftpb.Snapshot | string {
   const file = fileSystem.open(path, "read");
   try {

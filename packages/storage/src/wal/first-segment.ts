@@ -1,10 +1,12 @@
 /**
- * The segment that a start appends to: that of a new log, or the last one of the log there is. Zeros
- * in front of the writer spare the first syncs from allocating blocks.
+ * Prepares the segment that is appended to after startup: the first segment of a new log, or the
+ * last segment of an existing one. Zero-filling ahead of the writer saves the first syncs from
+ * allocating blocks.
  *
- * The records of an old last segment are written to a new file and synced (docs/spec/reliability.md
- * 4): after a failed sync they may have lived in the page cache alone, and would be promised and then
- * lost. Leftovers behind the last record go with the old file.
+ * The records of an existing last segment are copied to a new file and synced
+ * (docs/spec/reliability.md 4). After a failed sync they may exist only in the page cache, and
+ * could be acknowledged and then lost. Any bytes after the last record are discarded with the old
+ * file.
  */
 
 import { dirname, join } from "node:path";
@@ -18,12 +20,12 @@ import { lockOrThrow } from "./segment-lock.ts";
 
 const TAIL_FILE = "tail.tmp";
 
-/** Where appending goes on. */
+/** The segment and position at which appending resumes. */
 export interface FirstSegment {
-  /** Locked. */
+  /** The segment file, already locked. */
   readonly file: OpenFile;
   readonly offset: number;
-  /** Bytes that the segment has room for. */
+  /** Capacity of the segment in bytes. */
   readonly roomBytes: number;
   /** The checksum after the last record. */
   readonly crc: number;
@@ -36,8 +38,8 @@ interface TailOptions {
 }
 
 /**
- * Returns how many bytes the segment has room for. They are filled with zeros from `offset` on, with
- * `maxFilledBytes` at most.
+ * Zero-fills the segment from `offset`, writing at most `maxFilledBytes`. Returns its capacity in
+ * bytes.
  */
 export function addFirstRoom(
   file: OpenFile,
@@ -58,11 +60,11 @@ export function addFirstRoom(
 }
 
 /**
- * Writes the last segment anew and puts it in the place of the old one, which is closed then.
+ * Copies the last segment to a new file that replaces the old one, then closes the old file.
  *
- * A disk that is full has no room for that, and the member must start for somebody to delete keys:
- * the old file then loses what is behind the records, and these are written again in their place. Where
- * there is little room, some is left to the store: only a part of the new file is filled ahead.
+ * A full disk has no space for the copy, but the member must still start so that keys can be
+ * deleted. In that case the old file is truncated after its records, which are rewritten in place.
+ * If space is low, only part of the new file is preallocated, to leave some for the store.
  */
 export function rewriteTail(old: OpenFile, options: TailOptions): FirstSegment {
   const { fileSystem, contents, segmentBytes } = options;
@@ -86,7 +88,7 @@ export function rewriteTail(old: OpenFile, options: TailOptions): FirstSegment {
   }
 }
 
-/** Durable under its temporary name; null where the disk is full. */
+/** Durably copies the last segment to a temporary file. Returns null if the disk is full. */
 function copyTail(
   old: OpenFile,
   { fileSystem, contents, segmentBytes }: TailOptions,
@@ -112,7 +114,7 @@ function copyTail(
   }
 }
 
-/** The records of the last segment, from one file to another or in their place. */
+/** Copies the last segment's records to another file, or rewrites them in place. */
 function writeRecords(
   from: OpenFile,
   to: OpenFile,
@@ -123,7 +125,7 @@ function writeRecords(
     to.write(at, from.read(at, Math.min(WAL_READ_WINDOW_BYTES, endOffset - at)));
   }
   if (endOffset > 0) return { offset: endOffset, crc };
-  // Nothing of the segment was readable; without a head it would break the chain.
+  // Nothing in the segment was readable. Without header records it would break the checksum chain.
   const head = new RecordWriter({ crc, capacityBytes: 1024 });
   head.checksum();
   head.metadata(contents.metadata);

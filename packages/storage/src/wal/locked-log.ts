@@ -1,6 +1,6 @@
 /**
- * A log that is read and not continued: its last segment is locked, so that no member of any kind
- * starts on it meanwhile, and a torn tail is repaired as a member's start would. Nothing else is
+ * A WAL opened for reading rather than appending. Its last segment is locked, so that no Kvorum or
+ * Go member can start on it, and a torn tail is repaired as at member startup. Nothing else is
  * written.
  */
 
@@ -27,7 +27,7 @@ export class LockedLog {
   static open(options: {
     fileSystem: FileSystem;
     directory: string;
-    /** False: a torn tail is an error, and nothing at all is written. */
+    /** If false, a torn tail is an error and nothing is written. */
     mayRepair?: boolean;
     onRepair?: (repair: Repair) => void;
   }): LockedLog {
@@ -60,7 +60,10 @@ export class LockedLog {
     this.records = records;
   }
 
-  /** Everything above the snapshot, also what is not committed. @throws CorruptionError. */
+  /**
+   * Reads all entries after the snapshot, including uncommitted ones.
+   * @throws CorruptionError
+   */
   readFrom(marker: SnapshotMarker): LogContents {
     const segments = segmentsFrom(listSegments(this.#at.fileSystem, this.#at.directory), {
       directory: this.#at.directory,
@@ -69,15 +72,16 @@ export class LockedLog {
     return readLog({ ...this.#at, segments, marker });
   }
 
-  /** Gives the lock back. */
+  /** Releases the lock. */
   close(): void {
     this.#lastSegment.close();
   }
 }
 
 /**
- * Reads the snapshot records at or below the last commit index, checking the whole log and
- * repairing a torn tail. The member chooses its start from these before it opens the log.
+ * Reads the snapshot records at or below the last commit index, verifying the whole log and
+ * repairing a torn tail. The member chooses its starting snapshot from them before it opens the
+ * log.
  */
 export function readWalSnapshots(options: {
   fileSystem: FileSystem;

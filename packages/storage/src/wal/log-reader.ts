@@ -1,9 +1,9 @@
 /**
- * Reads a log from its segments (docs/spec/disk-format.md 3.5 and 3.6): one checksum chain over all
- * of them, entries above the snapshot with later records replacing earlier ones, the last hard
- * state, the metadata, and the snapshot records.
+ * Reads a WAL from its segments (docs/spec/disk-format.md 3.5 and 3.6), verifying one checksum
+ * chain across all of them. It returns the entries after the snapshot, with later records replacing
+ * earlier ones, as well as the last hard state, the metadata and the snapshot records.
  *
- * Reads only. A torn record surfaces as TornRecordError; repair.ts decides about it.
+ * This module never writes. A torn record throws TornRecordError, which repair.ts handles.
  */
 
 import { join } from "node:path";
@@ -15,7 +15,7 @@ import { parseEntry, parseHardState, parseSnapshotRecord } from "./record-data.t
 import type { SegmentName } from "./segment-name.ts";
 import { SegmentReader } from "./segment-reader.ts";
 
-/** Where a reader starts: the raft log up to `index` is in a snapshot. */
+/** The snapshot at which reading starts. It covers the raft log up to `index`. */
 export interface SnapshotMarker {
   readonly index: number;
   readonly term: number;
@@ -24,19 +24,19 @@ export interface SnapshotMarker {
 export interface LogContents {
   readonly metadata: Uint8Array;
   readonly hardState: raftpb.HardState | null;
-  /** Ascending and without gaps from marker.index + 1; may reach beyond hardState.commit. */
+  /** Contiguous entries starting at marker.index + 1. They may extend beyond hardState.commit. */
   readonly entries: raftpb.Entry[];
   /** The index of the last entry record, or of a later snapshot record. */
   readonly lastIndex: number;
   /** The checksum after the last record. */
   readonly crc: number;
-  /** End of the last record in the last segment. */
+  /** End offset of the last record in the last segment. */
   readonly endOffset: number;
 }
 
 /**
- * Reads everything above `marker`. The bytes of entries are views of what was read from the file,
- * a megabyte at a time: neighbours share memory, nothing else does.
+ * Reads everything after `marker`. Entry data are views into one-megabyte read buffers, which are
+ * shared only by adjacent entries.
  */
 export function readLog(options: {
   fileSystem: FileSystem;
@@ -48,15 +48,16 @@ export function readLog(options: {
   const entries: raftpb.Entry[] = [];
   const checks = new LogChecks();
   let isFound = false;
-  /** Of the entry at the marker's index, where the log has shown it. */
+  /** Term of the entry at the marker's index, if one has been read. */
   let termAtMarker: number | null = null;
   const end = walkRecords(options, (record) => {
     switch (record.type) {
       case RecordType.entry: {
         const entry = checks.entry(record);
         if (entry.Index <= marker.index) {
-          // It replaced everything behind it, also what lies above the snapshot. (etcd keeps that:
-          // the member would then vote by the older term of entries that it has given up.)
+          // This entry replaces all later ones, including those after the snapshot. etcd keeps
+          // those, which would make the member vote based on the older term of entries that it has
+          // discarded.
           entries.length = 0;
           termAtMarker = entry.Index === marker.index ? entry.Term : null;
           return;
@@ -75,7 +76,7 @@ export function readLog(options: {
         const snapshot = checks.snapshot(record);
         if (snapshot.index !== marker.index) return;
         if (snapshot.term !== marker.term) throw record.damage("wal: snapshot mismatch");
-        // Another leader's snapshot took the place of the whole log, also of what lay above it.
+        // Another leader's snapshot replaced the whole log, including the entries after its index.
         if (termAtMarker !== null && termAtMarker !== marker.term) entries.length = 0;
         termAtMarker = marker.term;
         isFound = true;
@@ -104,11 +105,11 @@ export function readLog(options: {
 export interface SnapshotRecords {
   readonly metadata: Uint8Array;
   readonly hardState: raftpb.HardState | null;
-  /** In log order; those that never took effect are left out. */
+  /** In log order, excluding snapshots that never took effect. */
   readonly snapshots: walpb.Snapshot[];
 }
 
-/** Reads the snapshot records of the whole log and checks every record on the way. */
+/** Reads the snapshot records of the whole log, verifying every record. */
 export function readSnapshotRecords(options: {
   fileSystem: FileSystem;
   directory: string;
@@ -120,10 +121,11 @@ export function readSnapshotRecords(options: {
   walkRecords(options, (record) => {
     switch (record.type) {
       case RecordType.entry: {
-        // Read whole by the pass that needs it.
+        // Entries are fully parsed only by the pass that needs them.
         if (highest <= (checks.hardState?.commit ?? 0)) return;
-        // The log went on below a snapshot: a crash came before the hard state that goes with it. The
-        // commit index will pass it, but the store was never replaced.
+        // If the log continues below a snapshot, the member crashed before writing that snapshot's
+        // hard state. Drop the snapshot: the commit index will pass it, but the store was never
+        // replaced.
         const index = parseEntry(record.data)?.Index ?? Number.POSITIVE_INFINITY;
         if (index > highest) return;
         snapshots = snapshots.filter((snapshot) => snapshot.index < index);
@@ -149,9 +151,9 @@ export function readSnapshotRecords(options: {
 }
 
 /**
- * What must hold between the records of a log. The rules come from raft: terms and the commit
- * index never go back, and nothing at or below the commit index is replaced. They are what finds a
- * record whose type was changed, since the checksum does not cover it.
+ * Checks raft's invariants across log records: the term and commit index never decrease, and no
+ * entry at or below the commit index is replaced. These checks detect a corrupt record type, which
+ * the checksum does not cover.
  */
 class LogChecks {
   identity: Uint8Array | null = null;
@@ -177,7 +179,7 @@ class LogChecks {
     return snapshot;
   }
 
-  /** A record that every reader treats alike. */
+  /** Handles the record types that all readers treat the same way. */
   other(record: LogRecord): void {
     if (record.type === RecordType.state) this.#state(record);
     else if (record.type === RecordType.metadata) this.#metadata(record);
@@ -202,7 +204,7 @@ class LogChecks {
   }
 }
 
-/** One record as the walk sees it; the object is used again for the next one. */
+/** The current record of a walk. The object is reused for the next record. */
 export class LogRecord {
   type = 0;
   data: Uint8Array = EMPTY_BYTES;
@@ -215,7 +217,7 @@ export class LogRecord {
   }
 }
 
-/** Visits every record but those of type crc, and returns where the last segment ends. */
+/** Visits every record except crc records, and returns the end position of the last segment. */
 export function walkRecords(
   options: { fileSystem: FileSystem; directory: string; segments: readonly SegmentName[] },
   visit: (record: LogRecord) => void,

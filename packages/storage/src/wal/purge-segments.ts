@@ -1,12 +1,12 @@
-/** Old segments of a log that is in use are removed, by whoever knows what is still needed. */
+/** Removes old segments from a live WAL. The caller determines which are still needed. */
 
 import { join } from "node:path";
 import type { FileSystem } from "../file-system.ts";
 import { listSegments } from "./segment-name.ts";
 
 /**
- * Removes the oldest segments beyond `keep`, except those that somebody has locked: the first
- * locked one ends the pass. Returns the names removed.
+ * Removes the oldest segments beyond `keep`, stopping at the first locked one. Returns the removed
+ * names.
  */
 export function purgeSegments(options: {
   fileSystem: FileSystem;

@@ -1,20 +1,20 @@
 /**
- * Strict readers for the data of log records. A record's checksum does not cover its type, so a
- * flipped bit there would turn an entry into a hard state and so on; what gives it away is the
- * content. Accepted are exactly the layouts that etcd writes: known fields only, in ascending
- * order, each at most once, scalars either all present (3.4 to 3.6) or left out when zero (3.7).
- * Anything else is null, and damage to the caller.
+ * Strict parsers for WAL record data. A record's checksum does not cover its type, so a flipped bit
+ * could turn an entry into a hard state, and only the content reveals that. The parsers accept
+ * exactly the layouts that etcd writes: known fields only, in ascending order, each at most once,
+ * with scalars either all present (3.4 to 3.6) or omitted when zero (3.7). Anything else yields
+ * null, which the caller treats as corruption.
  */
 
 import { DecodeError, raftpb, walpb } from "@kvorum/proto";
 
 const TWO_32 = 0x1_0000_0000;
 
-/** A cursor over one record's data; there is one, since nothing here suspends. */
+/** A cursor over one record's data. A single instance suffices because parsing is synchronous. */
 class Fields {
   #bytes: Uint8Array = new Uint8Array(0);
   #position = 0;
-  /** Halves of the last varint, unsigned. */
+  /** Low and high 32 bits of the last varint, unsigned. */
   low = 0;
   high = 0;
 
@@ -57,14 +57,17 @@ class Fields {
     return false;
   }
 
-  /** A counter behind `tag`; 0 where the tag is absent, -1 where it is not a safe counter. */
+  /**
+   * Reads the counter after `tag`. Returns 0 if the tag is absent, and -1 if the value is not a
+   * safe integer.
+   */
   counter(tag: number): number {
     if (!this.has(tag)) return 0;
     if (!this.varint() || this.high >= 0x20_0000) return -1;
     return this.high * TWO_32 + this.low;
   }
 
-  /** All of the rest as a bytes field, a view; null where it is malformed. */
+  /** Reads the remainder as one bytes field and returns a view, or null if it is malformed. */
   lastBytes(): Uint8Array | null {
     const bytes = this.#bytes;
     if (!this.varint() || this.high !== 0) return null;
@@ -74,7 +77,7 @@ class Fields {
     return new Uint8Array(bytes.buffer, bytes.byteOffset + start, this.low);
   }
 
-  /** Whether the rest is one bytes field. */
+  /** Whether the remainder is exactly one bytes field. */
   skipsLastBytes(): boolean {
     if (!this.varint() || this.high !== 0) return false;
     return this.#position + this.low === this.#bytes.length;
@@ -83,7 +86,7 @@ class Fields {
 
 const fields = new Fields();
 
-/** The entry; its data is a view. */
+/** Parses an entry. Its data is a view of the input. */
 export function parseEntry(data: Uint8Array): raftpb.Entry | null {
   fields.begin(data);
   const type = fields.counter(0x08);
@@ -96,7 +99,7 @@ export function parseEntry(data: Uint8Array): raftpb.Entry | null {
     if (content === null) return null;
   }
   if (!fields.isAtEnd) return null;
-  // Only an automatic leave of a joint configuration has no content, and it is of type 2.
+  // The only conf change without data is the auto-leave of a joint configuration, which has type 2.
   if (type === raftpb.EntryType.EntryConfChange && content === null) return null;
   return { Type: type, Term: term, Index: index, Data: content };
 }

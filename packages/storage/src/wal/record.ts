@@ -1,15 +1,14 @@
 /**
- * The frames of a log segment (docs/spec/disk-format.md 3.2 and 3.3).
+ * The frame format of a WAL segment (docs/spec/disk-format.md 3.2 and 3.3).
  *
- * ```
- * 0  u64 LE  bits 0..55 size of the record; bits 56..63 zero, or 0x80 | padding (1..7)
- * 8  walpb.Record: 08 type, 10 crc, 1a length data (field 3 is absent only for type 4)
- *    then zero bytes up to a multiple of 8
- * ```
- * The crc field holds CRC-32C continued over the `data` of every record since the log began; a
- * record of type 4 carries it from one segment to the next. Nothing else is covered by it.
+ *   0  u64 LE  bits 0..55 size of the record; bits 56..63 zero, or 0x80 | padding (1..7)
+ *   8  walpb.Record: 08 type, 10 crc, 1a length data (field 3 is absent only for type 4)
+ *      then zero bytes up to a multiple of 8
  *
- * RecordWriter appends frames to one growing buffer and allocates nothing for each record.
+ * The crc field is a running CRC-32C of the `data` of every record since the start of the log, and
+ * covers nothing else. A record of type 4 carries it from one segment to the next.
+ *
+ * RecordWriter appends frames to one growable buffer, without per-record allocations.
  */
 
 import { assert, crc32cRange } from "@kvorum/base";
@@ -35,7 +34,7 @@ export class RecordWriter {
     this.#bytes = new Uint8Array(options.capacityBytes);
   }
 
-  /** Bytes of complete frames. */
+  /** Total length of the complete frames, in bytes. */
   get length(): number {
     return this.#length;
   }
@@ -45,7 +44,9 @@ export class RecordWriter {
     return this.#bytes;
   }
 
-  /** Forgets the frames and keeps the checksum. Hands the buffer out in exchange for `buffer`. */
+  /**
+   * Swaps in `buffer` and returns the old buffer. Clears the frames but keeps the running checksum.
+   */
   exchange(buffer: Uint8Array): Uint8Array {
     const full = this.#bytes;
     this.#bytes = buffer;
@@ -104,7 +105,7 @@ export class RecordWriter {
     this.#data(RecordType.snapshot, walpb.encodeSnapshot(snapshot));
   }
 
-  /** The record that opens a segment. */
+  /** Writes the crc record that starts a segment. */
   checksum(): void {
     this.#frame(RecordType.crc, this.crc, -1);
   }
@@ -114,7 +115,10 @@ export class RecordWriter {
     copyInto(this.#bytes, at, data);
   }
 
-  /** Writes all of a frame but its data, and returns where the data goes. -1: no data field. */
+  /**
+   * Writes a frame except for its data, and returns the data's offset. A `dataLength` of -1 omits
+   * the data field.
+   */
   #frame(type: number, crc: number, dataLength: number): number {
     const fieldLength = dataLength < 0 ? 0 : 1 + varintSize(dataLength) + dataLength;
     const size = 3 + varintSize(crc) + fieldLength;
@@ -163,7 +167,7 @@ function putUint32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value >>> 24;
 }
 
-/** Writes a counter as a varint and returns the position behind it. */
+/** Writes a counter as a varint and returns the offset after it. */
 function putVarint(bytes: Uint8Array, at: number, value: number): number {
   if (value < 0x80) {
     assert(value >= 0, "a log record holds a negative number");

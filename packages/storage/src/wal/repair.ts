@@ -1,7 +1,7 @@
 /**
- * Repair of a torn tail, at most once for each start (docs/spec/disk-format.md 3.7): the last
- * segment is copied to `<name>.broken`, if the disk has room, and cut behind its last good record.
- * Only a TornRecordError leads here; a log with any other damage is left untouched.
+ * Repairs a torn tail, at most once per startup (docs/spec/disk-format.md 3.7). The last segment is
+ * copied to `<name>.broken`, disk space permitting, and truncated after its last valid record. Only
+ * a TornRecordError triggers a repair. A log with any other corruption is left untouched.
  */
 
 import { dirname } from "node:path";
@@ -12,16 +12,16 @@ import { TornRecordError } from "./segment-reader.ts";
 
 export interface Repair {
   readonly file: string;
-  /** Null: the disk had no room for it. */
+  /** Path of the backup, or null if the disk was full. */
   readonly backup: string | null;
-  /** Where the file was cut, and how many bytes (mostly unwritten zeros) were behind. */
+  /** The truncation offset, and the number of bytes removed (mostly preallocated zeros). */
   readonly offset: number;
   readonly removedBytes: number;
 }
 
 /**
- * Runs `read`; if it meets a torn record, repairs the last segment and runs it once more.
- * @throws CorruptionError from the second attempt, or at once for damage that is no torn tail.
+ * Runs `read`. If it finds a torn record, repairs the last segment and retries once.
+ * @throws CorruptionError from the retry, or immediately for corruption other than a torn tail.
  */
 export function readWithRepair<T>(
   options: {
@@ -51,7 +51,10 @@ function cutTornTail(fileSystem: FileSystem, file: OpenFile, offset: number): Re
   return { file: file.path, backup, offset, removedBytes: sizeBytes - offset };
 }
 
-/** The path of the copy; null where the disk is full, as it often is when a record was torn. */
+/**
+ * Copies the segment and returns the copy's path. Returns null if the disk is full, a common cause
+ * of torn records.
+ */
 function backUp(fileSystem: FileSystem, file: OpenFile): string | null {
   const path = `${file.path}.broken`;
   const sizeBytes = file.sizeBytes();

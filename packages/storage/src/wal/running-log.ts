@@ -1,4 +1,4 @@
-/** The log of a member that runs: read without its lock, while it grows. */
+/** Reads the WAL of a running member, without locking it, while it grows. */
 
 import { CorruptionError } from "@kvorum/base";
 import { StorageError } from "../errors.ts";
@@ -9,7 +9,10 @@ import { parseEntry } from "./record-data.ts";
 import { listSegments } from "./segment-name.ts";
 import { TornRecordError } from "./segment-reader.ts";
 
-/** A record that is being written, or a segment that goes, looks like damage; hardly ever twice. */
+/**
+ * A record being written or a segment being removed looks like corruption, but rarely twice in a
+ * row.
+ */
 const ATTEMPTS = 10;
 
 /** Index of the last entry, committed or not. @throws StorageError; CorruptionError */
@@ -26,14 +29,14 @@ export function lastIndexOfRunningLog(at: { fileSystem: FileSystem; directory: s
 
 function readLastIndex(at: { fileSystem: FileSystem; directory: string }): number {
   const segment = listSegments(at.fileSystem, at.directory).at(-1)!;
-  // What the segments before it end with.
+  // The last index of the preceding segments.
   let last = Math.max(0, segment.index - 1);
   try {
     walkRecords({ ...at, segments: [segment] }, ({ type, data }) => {
       if (type === RecordType.entry) last = parseEntry(data)?.Index ?? last;
     });
   } catch (error) {
-    // The record that is being written now: nobody was told of it yet.
+    // A torn record is still being written, so it has not been acknowledged.
     if (!(error instanceof TornRecordError)) throw error;
   }
   return last;

@@ -1,9 +1,15 @@
-/** The lock on a log segment: of the kind that a Go member takes, so either keeps the other out. */
+/**
+ * Locks a WAL segment with the same lock type as Go etcd, so Go and Kvorum members exclude each
+ * other.
+ */
 
 import { StorageError } from "../errors.ts";
 import type { OpenFile } from "../file-system.ts";
 
-/** @throws StorageError `locked`. Closing the file gives the lock back. */
+/**
+ * Locks the file. Closing it releases the lock.
+ * @throws StorageError `locked`
+ */
 export function lockOrThrow(file: OpenFile): void {
   if (!file.lock()) {
     throw new StorageError("locked", {

@@ -27,7 +27,7 @@ export function segmentName(position: { sequence: number; index: number }): Segm
   };
 }
 
-/** Null for a name that is not a segment's. */
+/** Returns null if `name` is not a segment name. */
 export function parseSegmentName(name: string): SegmentName | null {
   const match = pattern.exec(name);
   if (match === null) return null;
@@ -53,7 +53,10 @@ export function listSegments(fileSystem: FileSystem, directory: string): Segment
   return segments;
 }
 
-/** The segments needed to read from a snapshot at `index`: the last that begins at or before it. */
+/**
+ * Returns the segments needed to read from a snapshot at `index`: the last one that starts at or
+ * before it, and all later ones.
+ */
 export function segmentsFrom(
   segments: readonly SegmentName[],
   options: { directory: string; index: number },
@@ -77,8 +80,8 @@ export function segmentsFrom(
 }
 
 /**
- * The newest segments without a hole between them. A purge whose removals reached the disk in part
- * may leave older ones behind a hole; nothing starts from those.
+ * Returns the newest run of consecutive segments. A partially persisted purge may leave older
+ * segments before a gap, but startup never uses them.
  */
 export function newestRun(segments: readonly SegmentName[]): SegmentName[] {
   let first = segments.length - 1;

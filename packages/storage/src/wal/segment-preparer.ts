@@ -1,12 +1,12 @@
 /**
- * Makes the next segment ahead of time: a file `0.tmp` or `1.tmp` in the log directory, filled
- * with real zeros, so that later data syncs allocate no blocks and change no length (a sync into
- * such a file takes about two thirds of the time of one that grows the file).
+ * Preallocates the next segment as `0.tmp` or `1.tmp` in the WAL directory. The file is filled with
+ * real zeros, so that later data syncs neither allocate blocks nor change its length. Such a sync
+ * takes about two thirds as long as one that grows the file.
  *
- * The fill keeps pace with the log (see limits.ts): each call of advance() allows it some more
- * slices, and one slice is on its way at a time. None begins that would take more than half of the room
- * on the disk. A failure here harms nothing: take() then has nothing to give and the cut makes a file of
- * its own, or reports the trouble.
+ * The fill keeps pace with the log (see limits.ts): each advance() call allows more slices, and
+ * only one is in flight at a time. A slice is not started if it would take more than half of the
+ * free disk space. Failures here are harmless: take() returns null, and the cut creates its own
+ * file or reports the error.
  */
 
 import { join } from "node:path";
@@ -14,7 +14,7 @@ import type { FileSystem, OpenFile } from "../file-system.ts";
 import { reservableBytes } from "../free-room.ts";
 import { WAL_FILL_SLICE_BYTES } from "../limits.ts";
 
-/** Slices after which the filled part is synced, to spread the work. */
+/** Sync after this many slices, to spread out the I/O. */
 const SLICES_PER_SYNC = 8;
 
 const zeros = new Uint8Array(WAL_FILL_SLICE_BYTES);
@@ -38,8 +38,8 @@ export class SegmentPreparer {
   }
 
   /**
-   * Lets the next segment become `allowedBytes` long, beginning it if need be. With `roomBytes`,
-   * the same at each call for one segment, it is complete.
+   * Allows the next segment to grow to `allowedBytes`, creating it if necessary. It is complete at
+   * `roomBytes`, which must be the same in every call for one segment.
    */
   advance(next: { readonly allowedBytes: number; readonly roomBytes: number }): void {
     this.#allowedBytes = next.allowedBytes;
@@ -61,7 +61,7 @@ export class SegmentPreparer {
     return file;
   }
 
-  /** A new file at the next temporary path, for a cut that cannot wait. */
+  /** Creates a file at the next temporary path, for a cut that cannot wait for preallocation. */
   createNow(): OpenFile {
     const file = this.#create();
     this.#number++;
@@ -93,7 +93,7 @@ export class SegmentPreparer {
     try {
       this.#file ??= this.#create();
     } catch {
-      // Reported by the cut, which tries again.
+      // The cut retries and reports the error.
       this.#hasFailed = true;
       return;
     }
@@ -116,7 +116,10 @@ export class SegmentPreparer {
     });
   }
 
-  /** After an asynchronous step: false when the file was given up meanwhile or has failed. */
+  /**
+   * Handles a completed asynchronous step. Returns false if it failed or the file has been
+   * abandoned.
+   */
   #settled(file: OpenFile, error: Error | null): boolean {
     if (file !== this.#file) {
       file.close();
@@ -130,7 +133,7 @@ export class SegmentPreparer {
     return false;
   }
 
-  /** Removes the unfinished file; a step on its way closes it when it comes back. */
+  /** Removes the unfinished file. If a step is in flight, its callback closes the file. */
   #abandon(): void {
     const file = this.#file;
     if (file === null) return;
@@ -139,7 +142,7 @@ export class SegmentPreparer {
     try {
       this.#fileSystem.remove(file.path);
     } catch {
-      // A leftover .tmp file is removed at the next start.
+      // A leftover .tmp file is removed at the next startup.
     }
   }
 }

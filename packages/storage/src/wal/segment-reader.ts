@@ -1,17 +1,19 @@
 /**
- * Reads the frames of one segment and checks each against the running checksum.
+ * Reads the frames of one segment and verifies each against the running checksum.
  *
- * Three ends are kept apart (docs/spec/disk-format.md 3.7). A zero length field or the end of the
- * file: the segment ends here. A torn record, possible in the last segment only, because every
- * earlier one was synced before its successor was made: the file ends inside the frame, or the
- * frame is damaged and a whole sector of it is zero, which is what a lost sector of a zero-filled
- * file looks like. Everything else is damage, and damage is never repaired; so is a zero length
- * with other bytes behind it in its sector, since sectors reach the disk whole and nothing follows
- * the end.
+ * Reading can stop in three ways (docs/spec/disk-format.md 3.7):
  *
- * Stricter than etcd in one point: a torn record must be one that tearing can produce. Where its
- * first bytes are there, they must agree with the length field; a flipped bit in a length would
- * otherwise pass as a torn tail and take every later record with it.
+ * - End of segment: a zero length field or the end of the file.
+ * - Torn record: the file ends inside the frame, or the frame is invalid and a whole sector of it
+ *   is zero, which is how a lost sector of a zero-filled file looks. This is possible only in the
+ *   last segment, because each earlier one was synced before its successor was created.
+ * - Corruption: anything else. It is never repaired. This includes a zero length followed by
+ *   nonzero bytes in the same sector, since sectors are written atomically and nothing follows the
+ *   end of the log.
+ *
+ * This is stricter than etcd in one respect: a torn record must be one that a torn write can
+ * produce. If its first bytes are present, they must agree with the length field. Otherwise a
+ * flipped bit in a length would pass as a torn tail, and every later record would be discarded.
  */
 
 import { CorruptionError } from "@kvorum/base";
@@ -20,19 +22,25 @@ import type { OpenFile } from "../file-system.ts";
 import { SECTOR_BYTES, WAL_READ_WINDOW_BYTES } from "../limits.ts";
 import { RecordType } from "./record.ts";
 
-/** A record that a crash during its write can explain: the log may be cut before it. */
+/**
+ * An invalid record that is consistent with a crash during its write. The log may be truncated
+ * before it.
+ */
 export class TornRecordError extends CorruptionError {}
 
 const TWO_24 = 0x100_0000;
 const TWO_32 = 0x1_0000_0000;
 
 export class SegmentReader {
-  /** Of the record that next() read. `data` is a view of memory that is never written again. */
+  /**
+   * Type and data of the record that next() read. `data` is a view of memory that is never
+   * overwritten.
+   */
   type = 0;
   data: Uint8Array | null = null;
-  /** The running checksum; 0 adopts the one that the segment starts with. */
+  /** The running checksum. If 0, it is taken from the segment's first record. */
   crc: number;
-  /** Where the record that next() read begins, and where the next one will. */
+  /** Offsets of the record that next() read and of the following record. */
   recordOffset = 0;
   offset = 0;
 
@@ -102,7 +110,7 @@ export class SegmentReader {
     return true;
   }
 
-  /** Nothing was written behind the end of the log in the sector that holds it. */
+  /** Checks that the rest of the sector after the last record is unwritten. */
   #checkEnd(left: number): void {
     const length = Math.min(left, SECTOR_BYTES - (this.offset % SECTOR_BYTES));
     const at = this.#load(length);
@@ -113,7 +121,8 @@ export class SegmentReader {
 
   #broken(at: number, frame: { size: number; padding: number }, what: string): never {
     const frameBytes = 8 + frame.size + frame.padding;
-    // What follows in the last sector was written with it, or never.
+    // Load the rest of the frame's last sector, which was written together with the frame or not at
+    // all.
     const behind = SECTOR_BYTES - 1 - ((this.offset + frameBytes - 1) % SECTOR_BYTES);
     at = this.#load(Math.min(this.#sizeBytes - this.offset, frameBytes + behind)) + 8;
     const lastByte = at + frame.size + frame.padding;
@@ -141,7 +150,7 @@ export class SegmentReader {
     });
   }
 
-  /** Makes `length` bytes from `offset` available and returns where they begin in the window. */
+  /** Loads `length` bytes at `offset` into the window and returns their position in it. */
   #load(length: number): number {
     const at = this.offset - this.#windowOffset;
     if (at >= 0 && at + length <= this.#window.length) return at;
@@ -157,8 +166,8 @@ export class SegmentReader {
   }
 
   /**
-   * Reads walpb.Record in the one layout that is ever written: type, crc, then data or nothing. A
-   * lenient reader would let changed bits of tags and of the fifth crc byte pass.
+   * Decodes a walpb.Record in the only layout that is ever written: type, crc, then optional data.
+   * A lenient decoder would miss flipped bits in the tags and in the fifth crc byte.
    */
   #decode(at: number, size: number): boolean {
     const bytes = this.#window;
@@ -181,7 +190,9 @@ export class SegmentReader {
     return true;
   }
 
-  /** Reads a varint below 2^32 into #value and returns what follows it, or -1. */
+  /**
+   * Reads a varint below 2^32 into #value. Returns the position after it, or -1 if it is invalid.
+   */
   #varint(position: number, end: number): number {
     const bytes = this.#window;
     let value = 0;
@@ -198,7 +209,10 @@ export class SegmentReader {
     return -1;
   }
 
-  /** Whether some sector with bytes of `from..to` of the window holds only zeros from there on. */
+  /**
+   * Whether any sector overlapping the window range `from..to` is zero to its end, ignoring bytes
+   * before `from`.
+   */
   #hasZeroSector(from: number, to: number): boolean {
     let start = from;
     while (start < to) {
@@ -211,8 +225,8 @@ export class SegmentReader {
   }
 
   /**
-   * Whether the start of the record at `offset`, of which `available` bytes including the length
-   * field are in the window, either was never written or announces exactly `size` bytes.
+   * Whether the header of the record at `offset` is either unwritten or declares exactly `size`
+   * bytes. The window holds `available` bytes of the frame, including the length field.
    */
   #headAgrees(available: number, size: number): boolean {
     const bytes = this.#window;
@@ -222,8 +236,8 @@ export class SegmentReader {
     if (end <= at) return true;
     const startsSector = (this.offset + 8) % SECTOR_BYTES === 0;
     if (startsSector && isZero(bytes, at, Math.min(end, sectorEnd))) return true;
-    // Each byte of the head must be the expected one as far as it can be seen: a later sector of
-    // it may be missing, so a zero where it crosses a sector is accepted.
+    // Every available header byte must have the expected value. A later sector may be missing, so a
+    // zero past the sector boundary is accepted.
     const seen = (position: number): number =>
       position >= end || (position >= sectorEnd && bytes[position] === 0) ? -1 : bytes[position]!;
     const tag = seen(at);

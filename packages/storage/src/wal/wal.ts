@@ -1,17 +1,17 @@
 /**
- * The write-ahead log in etcd's own format (docs/spec/disk-format.md 3): segments of records with
- * one checksum chain, the next segment prepared ahead.
+ * The write-ahead log in etcd's format (docs/spec/disk-format.md 3): segments of records with one
+ * checksum chain. The next segment is preallocated.
  *
- * append() encodes into a buffer and does no I/O. sync() and syncAsync() bring all that was
- * appended to the disk in one write and one data sync; until one of them has succeeded nothing of
- * it may be acknowledged. A hard state that only moves the commit index asks for no sync: it is
- * held back and rides with the next batch, is written at a cut, or at close.
+ * append() encodes into a buffer and does no I/O. sync() and syncAsync() persist everything
+ * appended with one write and one data sync. Nothing may be acknowledged until one of them
+ * succeeds. A hard state that only advances the commit index needs no sync: it is deferred until
+ * the next batch, segment cut or close.
  *
- * Any error of a write or a sync ends the log: every later call throws `closed` with that error as
- * cause, because what reached the disk is unknown and a second sync proves nothing. The member
- * stops, and the next start reads what is there, and makes sure of it (first-segment.ts).
+ * Any write or sync error is fatal to the log, because the state on disk is unknown and retrying a
+ * sync proves nothing. Every later call throws `closed` with that error as its cause. The member
+ * stops, and the next startup reads what is there and makes it durable (first-segment.ts).
  *
- * Not here: choosing the snapshot (snapshot/), the entries in memory (raft's storage).
+ * Snapshot selection is in snapshot/, and the in-memory entries are in raft's storage.
  */
 
 import { join } from "node:path";
@@ -33,7 +33,10 @@ import { SegmentPreparer } from "./segment-preparer.ts";
 export interface WalOptions {
   readonly directory: string;
   readonly fileSystem: FileSystem;
-  /** Bytes after which a segment is cut, and to which it is filled ahead. Smaller in tests. */
+  /**
+   * Size in bytes at which a segment is cut, and up to which it is preallocated. Tests use a
+   * smaller size.
+   */
   readonly segmentBytes?: number;
   /** Monotonic milliseconds, to measure syncs; performance.now() by default. */
   readonly nowMs?: () => number;
@@ -46,10 +49,10 @@ export interface WalBatch {
 
 export interface OpenedWal {
   readonly wal: Wal;
-  /** Of the log's creation: an encoded walpb Metadata with node and cluster id. */
+  /** Written when the log was created: an encoded walpb Metadata with the node and cluster IDs. */
   readonly metadata: Uint8Array;
   readonly hardState: raftpb.HardState | null;
-  /** Everything above the snapshot, also what is not committed. */
+  /** All entries after the snapshot, including uncommitted ones. */
   readonly entries: raftpb.Entry[];
 }
 
@@ -61,7 +64,7 @@ interface HeldSegment extends SegmentName {
 const INITIAL_BUFFER_BYTES = 64 << 10;
 
 export class Wal {
-  /** Duration of the last data sync with its write, and how many there were. */
+  /** Duration of the last write and data sync, and the total number of syncs. */
   lastSyncMs = 0;
   syncsCount = 0;
   /** Bytes written since the log was opened. */
@@ -74,10 +77,10 @@ export class Wal {
   readonly #metadata: Uint8Array;
   readonly #preparer: SegmentPreparer;
   readonly #writer: RecordWriter;
-  /** Ascending; the last one is written to. */
+  /** Locked segments in ascending order. Appends go to the last one. */
   readonly #held: HeldSegment[];
   #offset: number;
-  /** Where appending to the present segment began, and where the next one does. */
+  /** The offset at which appending to the current segment started. */
   #firstOffset: number;
   #roomBytes: number;
   #lastIndex: number;
@@ -86,7 +89,10 @@ export class Wal {
   #isStateHeldBack = false;
   #needsSync = false;
   #isSyncing = false;
-  /** Set once the present segment is full: the writer then begins with the head of this one. */
+  /**
+   * Name of the next segment, set once the current one is full. The writer's buffer then starts
+   * with the next segment's header.
+   */
   #nextName: SegmentName | null = null;
   #waiting: ((error: Error | null) => void)[] = [];
   #failure: Error | null = null;
@@ -99,7 +105,7 @@ export class Wal {
       state: raftpb.HardState | null;
       held: HeldSegment[];
       offset: number;
-      /** Bytes that the last segment has room for. */
+      /** Capacity of the last segment in bytes. */
       roomBytes: number;
       crc: number;
       lastIndex: number;
@@ -123,7 +129,9 @@ export class Wal {
     });
   }
 
-  /** Whether the directory holds a log: this alone tells a restart from a first start. */
+  /**
+   * Whether the directory contains a WAL. This alone distinguishes a restart from a first startup.
+   */
   static exists(options: { fileSystem: FileSystem; directory: string }): boolean {
     if (options.fileSystem.status(options.directory)?.kind !== "directory") return false;
     return options.fileSystem.list(options.directory).some((name) => name.endsWith(".wal"));
@@ -170,8 +178,8 @@ export class Wal {
   }
 
   /**
-   * Opens the log for appending behind the snapshot `marker`, whose record must be in the log.
-   * @throws StorageError `locked`; CorruptionError naming file and offset.
+   * Opens the log for appending after the snapshot `marker`, whose record must be in the log.
+   * @throws StorageError `locked`; CorruptionError with the file name and offset.
    */
   static open(
     options: WalOptions & { snapshot: SnapshotMarker; onRepair?: (repair: Repair) => void },
@@ -189,7 +197,7 @@ export class Wal {
         held.push({ ...segment, file });
         lockOrThrow(file);
       }
-      // Only behind the locks: another member's prepared segment is a .tmp file too.
+      // Do this only after locking: a running member's preallocated segment is also a .tmp file.
       for (const name of fileSystem.list(directory)) {
         if (name.endsWith(".tmp")) fileSystem.remove(join(directory, name));
       }
@@ -223,7 +231,7 @@ export class Wal {
     }
   }
 
-  /** True while something is appended that must be durable before it may be promised. */
+  /** True if appended data must be synced before it can be acknowledged. */
   get needsSync(): boolean {
     return this.#needsSync;
   }
@@ -232,17 +240,19 @@ export class Wal {
     return this.#isSyncing;
   }
 
-  /** The next sync also starts a new segment, which takes several syncs: better off this thread. */
+  /**
+   * Whether the next sync also cuts a new segment. That takes several syncs, so prefer `syncAsync`.
+   */
   get isCutDue(): boolean {
     return this.#offset + this.#writer.length >= this.#roomBytes;
   }
 
-  /** The error that ended the log, or null. */
+  /** The log's fatal error, or null. */
   get failure(): Error | null {
     return this.#failure;
   }
 
-  /** Bytes of records encoded and not yet handed to the disk. */
+  /** Bytes of records encoded but not yet written. */
   get pendingBytes(): number {
     return this.#writer.length;
   }
@@ -278,13 +288,14 @@ export class Wal {
   }
 
   /**
-   * Records that the state up to the snapshot's index is in a snapshot file, which must be durable
-   * before. Durable after the next sync.
+   * Records that a snapshot file covers the state up to the snapshot's index. The file must already
+   * be durable. The record is durable after the next sync.
    *
-   * A start ignores a record above the commit index that it reads. So for a snapshot of what the log
-   * holds, the commit index comes first. One that takes the place of the log comes with the hard state
-   * of the time behind it, which is written after the record: were the write torn between the two, a
-   * commit index alone would point behind the end of the log.
+   * Startup ignores a snapshot record above the commit index that it reads. For a snapshot of
+   * entries in this log, the commit index is therefore written first. A snapshot that replaces the
+   * log comes with the hard state that follows it, `stateBehind`, which is written after the
+   * record. Otherwise a write torn between the two would leave a commit index that points past the
+   * end of the log.
    */
   saveSnapshot(snapshot: walpb.Snapshot, stateBehind: raftpb.HardState | null = null): void {
     this.#assertUsable();
@@ -301,8 +312,8 @@ export class Wal {
   }
 
   /**
-   * Makes everything appended so far durable, on the calling thread. Does nothing when nothing
-   * needs it. Must not be called while an asynchronous sync is on its way.
+   * Makes everything appended so far durable, blocking the calling thread. Does nothing if no sync
+   * is needed. Must not be called while an asynchronous sync is in flight.
    */
   sync(): void {
     this.#assertUsable();
@@ -322,10 +333,9 @@ export class Wal {
   }
 
   /**
-   * The same through the thread pool; calls back when everything appended before this call is
-   * durable, or with the error that ended the log. Callbacks come in the order of the calls, never
-   * before the call has returned. One sync is on its way at a time; what arrives meanwhile goes
-   * with the next one.
+   * Like `sync`, but on the thread pool. Calls back when everything appended before this call is
+   * durable, or with the log's fatal error. Callbacks run in call order and never synchronously.
+   * Only one sync is in flight at a time; calls made during it are batched into the next.
    */
   syncAsync(callback: (error: Error | null) => void): void {
     this.#assertUsable();
@@ -334,8 +344,8 @@ export class Wal {
   }
 
   /**
-   * Allows segments to be purged that are not needed to read from a snapshot at `index`. The
-   * caller passes an index that the key-value store has made durable.
+   * Unlocks the segments that are not needed to read from a snapshot at `index`, so that they can
+   * be purged. `index` must already be durable in the key-value store.
    */
   release(index: number): void {
     this.#assertUsable();
@@ -345,8 +355,8 @@ export class Wal {
   }
 
   /**
-   * Writes what is held back and closes the files; while a sync is on its way, as soon as that has
-   * settled. After a failure this only closes.
+   * Writes any deferred state and closes the files, after the in-flight sync if there is one. After
+   * a failure, it only closes the files.
    */
   close(): void {
     if (this.#isClosed) return;
@@ -419,7 +429,7 @@ export class Wal {
     this.syncsCount++;
   }
 
-  /** Of the segment behind the present one. */
+  /** Capacity of the next segment. */
   get #nextRoomBytes(): number {
     return Math.min(this.#segmentBytes, 2 * this.#roomBytes);
   }
@@ -474,7 +484,8 @@ export class Wal {
       try {
         this.#closeFiles();
       } catch (closeError) {
-        // The caller of close() has returned long ago; what was waited for here is durable.
+        // close() has already returned, so the error cannot be thrown to its caller. The awaited
+        // data is durable.
         this.#fail(closeError);
       }
     }
@@ -487,8 +498,8 @@ export class Wal {
   }
 
   /**
-   * Puts the head of the next segment in front of whatever is appended from now on. This comes at
-   * once when the segment is full, since the head is part of the checksum chain.
+   * Encodes the next segment's header ahead of any further appends. This must happen as soon as the
+   * segment is full, because the header is part of the checksum chain.
    */
   #planCut(): void {
     this.#nextName = segmentName({
@@ -513,7 +524,7 @@ export class Wal {
   }
 
   #cutAsync(name: SegmentName, callback: (error: Error | null) => void): void {
-    // Runs one step after another; an error thrown by a step or given to its callback ends it.
+    // Chains the steps. An error thrown by a step or passed to its callback stops the chain.
     const then =
       (step: () => void): ((error: Error | null) => void) =>
       (error) => {
@@ -555,7 +566,7 @@ export class Wal {
     return this.#preparer.take() ?? this.#preparer.createNow();
   }
 
-  /** Writes the head, and what came behind it, to the start of the next segment. */
+  /** Writes the header and any records appended after it to the start of the next segment. */
   #writeHead(next: OpenFile): number {
     const length = this.#writer.length;
     next.write(0, this.#writer.bytes, length);

@@ -1,9 +1,9 @@
 /**
- * The alarms of the cluster: which member raised which. They are replicated, stored in bucket
- * `alarm` (the AlarmMember bytes are the key, the value is empty) and stay until they are
- * deactivated. What they forbid is decided by `apply`, which asks `hasNoSpace` and `hasCorrupt`.
+ * The cluster's active alarms and the members that raised them. Alarms are replicated and stored in
+ * bucket `alarm` (the key is the encoded AlarmMember, the value is empty) until they are
+ * deactivated. `apply` enforces them by checking `hasNoSpace` and `hasCorrupt`.
  *
- * Neither member ids nor alarm numbers are checked, as in etcd; NONE (0) is never stored.
+ * As in etcd, member ids and alarm types are not validated. NONE (0) is never stored.
  * docs/spec/api.md 7.1; docs/spec/apply.md 5.7; docs/spec/disk-format.md 6.
  */
 
@@ -16,10 +16,10 @@ const { NONE, NOSPACE, CORRUPT } = etcdserverpb.AlarmType;
 
 export class Alarms implements AlarmCommands {
   #backend: Backend;
-  /** By type, the ids of members, ascending. No type is left without members. */
+  /** Member ids by alarm type, in ascending order. No list is empty. */
   readonly #members = new Map<number, bigint[]>();
 
-  /** @throws CorruptionError where a stored alarm cannot be read. */
+  /** @throws CorruptionError if a stored alarm cannot be decoded. */
   constructor(options: { backend: Backend }) {
     this.#backend = options.backend;
     this.#restore();
@@ -33,7 +33,7 @@ export class Alarms implements AlarmCommands {
     return this.#members.has(CORRUPT);
   }
 
-  /** Starts over from what a backend holds, as after a snapshot was installed. */
+  /** Reloads all alarms from `backend`, for example after a snapshot is installed. */
   reload(backend: Backend): void {
     this.#backend = backend;
     this.#members.clear();
@@ -60,7 +60,7 @@ export class Alarms implements AlarmCommands {
     return [{ memberID, alarm: type }];
   }
 
-  /** In order of type, then member id, the same on all members. */
+  /** Lists alarms sorted by type, then member id, so that the order is the same on all members. */
   list(alarm: number): readonly etcdserverpb.AlarmMember[] {
     const types = alarm === NONE ? [...this.#members.keys()].sort((a, b) => a - b) : [alarm];
     const alarms: etcdserverpb.AlarmMember[] = [];
@@ -70,7 +70,7 @@ export class Alarms implements AlarmCommands {
     return alarms;
   }
 
-  /** Returns whether it was not there yet. */
+  /** Returns true if the alarm was not already active. */
   #add(memberID: bigint, type: number): boolean {
     const members = this.#members.get(type);
     if (members === undefined) {

@@ -1,18 +1,19 @@
 /**
- * From a committed log entry to its result: the one function in which replicas must agree
- * (docs/spec/apply.md 1 to 5).
+ * Applies committed log entries. All replicas must produce the same result (docs/spec/apply.md 1 to
+ * 5).
  *
- * Order of layers for a request: corrupt alarm, no-space alarm, auth, quota, store. An entry that
- * the backend already contains (index not above the stored consistent index) is a replay: it
- * changes nothing but, for the three membership setters, memory. After every live entry the marker
- * (index, term) goes into the batch that holds its changes, whether it wrote, failed or was empty.
+ * A request passes through these layers in order: corrupt alarm, no-space alarm, auth, quota,
+ * store. An entry that the backend already contains (index at or below the stored consistent index)
+ * is a replay: it changes nothing, except in-memory state for the three membership setters. After
+ * every live entry the marker (index, term) is written to the batch that holds its changes, whether
+ * the entry wrote, failed or was empty.
  *
- * A request that changes or reads very many keys is applied in steps, between
- * which the store may be read: its revision exists once all of it is done. Until then no other entry
- * is applied, no batch of the backend ends and no compaction deletes anything.
+ * A request that changes or reads many keys is applied incrementally. The store may be read between
+ * steps, and the new revision becomes visible only when the request completes. Until then no other
+ * entry is applied, no backend batch is committed and compaction deletes nothing.
  *
- * Errors of requests are results. Anything else that goes wrong (an entry that cannot be decoded,
- * damage in the store) is thrown, and the member must stop: its state may be half changed.
+ * Request errors are returned as results. Any other failure (an undecodable entry, store
+ * corruption) is thrown, and the member must stop because its state may be partially updated.
  */
 
 import { assert, EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
@@ -37,7 +38,7 @@ import { LEASE_GRANT_COST_BYTES, putCostOf, type Quota, txnCost } from "./quota.
 import { revokeLargeLease } from "./revoke-lease.ts";
 import { decodeV2Request } from "./v2-request.ts";
 
-/** One committed entry, as raft hands it over. */
+/** A committed entry, as delivered by raft. */
 export interface CommittedEntry {
   readonly index: number;
   readonly term: number;
@@ -46,9 +47,9 @@ export interface CommittedEntry {
   readonly data: Uint8Array | null;
 }
 
-/** What applying may know of the world besides the entry. */
+/** The only inputs to apply other than the entry itself. */
 export interface ApplyContext {
-  /** Monotonic; only timers of leases and tokens depend on it. */
+  /** Monotonic time. Only lease and token timers depend on it. */
   readonly nowMs: number;
 }
 
@@ -63,7 +64,7 @@ export interface ApplierParts {
   readonly keyspace: Keyspace;
   readonly quota: Quota;
   readonly auth: AuthLayer;
-  /** Write checkpoints of leases to disk even below cluster version 3.6. */
+  /** Whether to persist lease checkpoints even below cluster version 3.6. */
   readonly persistsLeaseCheckpoints: boolean;
 }
 
@@ -83,11 +84,11 @@ const REPLAYED: ApplyOutcome = {
   isReplay: true,
 };
 
-/** An entry that is being applied in steps. */
+/** An entry that is being applied incrementally. */
 interface Unfinished {
   readonly entry: CommittedEntry;
   readonly steps: Generator<void, Answer>;
-  /** Lets go of what it holds since its first pause; null before that. */
+  /** Releases the holds acquired when the entry first yielded; null until then. */
   release: (() => void) | null;
 }
 
@@ -103,10 +104,10 @@ export class Applier {
   #consistentTerm: number;
   #appliedIndex = 0;
   #requestId = 0n;
-  /** The last request went over the quota although it was carried out. */
+  /** Whether the last request was executed but exceeded the quota. */
   #isOverQuota = false;
   #compaction: CompactionRequested | null = null;
-  /** Set by a request that takes steps. */
+  /** Set by a request that is applied incrementally. */
   #steps: Generator<void, Answer> | null = null;
   #unfinished: Unfinished | null = null;
 
@@ -119,25 +120,28 @@ export class Applier {
     this.#appliedIndex = marker.index;
   }
 
-  /** Index of the last entry whose effects the state holds. */
+  /** Index of the last entry reflected in the state. */
   get consistentIndex(): number {
     return this.#consistentIndex;
   }
 
-  /** Its term. */
+  /** Term of the entry at `consistentIndex`. */
   get consistentTerm(): number {
     return this.#consistentTerm;
   }
 
-  /** Some of the entry may be left for `goOn` once `isOver` says so; null then. */
+  /**
+   * Applies an entry. Returns null if it yielded because `isOver` returned true; resume with
+   * `goOn`.
+   */
   apply(
     entry: CommittedEntry,
     context: ApplyContext,
     isOver: (() => boolean) | null,
   ): ApplyOutcome | null {
     assert(this.#unfinished === null, "an entry is applied before the one before it is done");
-    // The state holds this entry already, and perhaps later ones: what it set may have changed
-    // since. The members and the conf state are in it too, so raft must not see them again.
+    // The state already includes this entry and possibly later ones that overwrote its changes. It
+    // also includes the membership and conf state, so raft must not see those changes again.
     if (entry.index <= this.#consistentIndex) return REPLAYED;
     if (entry.index !== this.#appliedIndex + 1 && this.#appliedIndex !== 0) {
       assert(false, `entry ${entry.index} follows ${this.#appliedIndex} in the log`);
@@ -152,7 +156,7 @@ export class Applier {
     return this.#takeSteps(this.#unfinished, isOver);
   }
 
-  /** Goes on with the entry that `apply` left unfinished. */
+  /** Resumes the entry that `apply` left unfinished. */
   goOn(isOver: (() => boolean) | null): ApplyOutcome | null {
     assert(this.#unfinished !== null, "there is no entry to go on with");
     this.#mvcc.resumeWrite();
@@ -181,7 +185,7 @@ export class Applier {
     return outcome;
   }
 
-  /** No compaction deletes anything, and no batch ends, until the returned function is called. */
+  /** Blocks compaction deletes and batch commits until the returned function is called. */
   #hold(): () => void {
     const { backend } = this.#parts;
     const releaseRevisions = this.#mvcc.holdIndex();
@@ -219,7 +223,10 @@ export class Applier {
     }
   }
 
-  /** The error of a request that has changed nothing; whatever else was thrown passes through. */
+  /**
+   * Abandons the write and returns the RequestError, which must precede any change. Rethrows other
+   * errors.
+   */
   #refusal(thrown: unknown): RequestError {
     if (!(thrown instanceof RequestError)) throw thrown;
     assert(this.#mvcc.changesCount === 0, `a request failed after it had changed keys`);
@@ -244,7 +251,7 @@ export class Applier {
     };
   }
 
-  /** Null: the request takes `#steps`. */
+  /** Returns null if the request continues incrementally in `#steps`. */
   #dispatch(entry: CommittedEntry, context: ApplyContext): Answer | null {
     const parser = this.#parser;
     switch (parser.field) {
@@ -356,7 +363,8 @@ export class Applier {
   #applyCompaction(request: etcdserverpb.CompactionRequest): Answer {
     const { alarms, compactor } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
-    // Set even where the compaction fails: whoever waits for the deletions waits for those before it.
+    // Set even if the compaction fails: a caller waiting for deletions then waits for earlier
+    // compactions.
     this.#compaction = { revision: request.revision, isPhysical: request.physical };
     compactor.schedule(request.revision);
     return this.#answer(EMPTY_BYTES);
@@ -378,7 +386,10 @@ export class Applier {
     return this.#answer(etcdserverpb.encodeLeaseGrantResponse({ ID: request.ID, TTL: ttlSeconds }));
   }
 
-  /** The keys go in one revision, in key order; then the lease itself, in the same batch. */
+  /**
+   * Deletes the lease's keys in one revision, in key order, then the lease itself in the same
+   * batch.
+   */
   #applyRevoke(request: etcdserverpb.LeaseRevokeRequest): Answer | null {
     const { alarms, auth, leases } = this.#parts;
     const mvcc = this.#mvcc;

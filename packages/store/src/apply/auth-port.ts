@@ -1,34 +1,34 @@
 /**
- * Where auth joins the apply path: the permission checks in front of each request, and the auth
- * requests of the log (fields 1000 to 1204). `src/auth` implements it.
+ * The interface between the apply path and auth: permission checks before each request, and the
+ * auth requests in the log (fields 1000 to 1204). Implemented by `src/auth`.
  *
- * Compactions and alarms are not checked here but by the member that proposes them, as in etcd:
- * members propose them for themselves too, without a user.
+ * As in etcd, compactions and alarms are checked by the proposing member rather than here, because
+ * members also propose them internally, without a user.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
 import type { Caller } from "../log-entry/entry-parser.ts";
 import type { PutFields } from "../mvcc/mvcc-store.ts";
 
-/** Every check throws a RequestError where the caller lacks the permission. */
+/** Auth as used by apply. Every check throws a RequestError if the caller lacks permission. */
 export interface AuthLayer {
-  /** While false, no check is called. */
+  /** Whether auth is enabled. If false, no check is called. */
   readonly isEnabled: boolean;
   checkPut(caller: Caller, put: PutFields): void;
   checkRange(caller: Caller, request: etcdserverpb.RangeRequest): void;
   checkDeleteRange(caller: Caller, request: etcdserverpb.DeleteRangeRequest): void;
   checkTxn(caller: Caller, request: etcdserverpb.TxnRequest): void;
   checkLeaseRevoke(caller: Caller, id: bigint): void;
-  /** The same for the keys of a lease that has very many. */
+  /** Incremental version of `checkLeaseRevoke` for a lease with many keys. */
   checkRevokedKeys(
     caller: Caller,
     keys: readonly string[],
     stepKeys: number,
   ): Generator<void, void>;
   /**
-   * Carries out the auth request with this field number of InternalRaftRequest, its own permission
-   * check included. Returns the body of the answer, without header.
-   * @param place - index of the entry; monotonic now, for the life of tokens only.
+   * Executes the auth request with this InternalRaftRequest field number, including its permission
+   * check. Returns the response body without its header.
+   * @param place - the entry's index, and the monotonic time (used only for token expiry).
    */
   apply(
     field: number,

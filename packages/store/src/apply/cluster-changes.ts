@@ -1,7 +1,7 @@
 /**
- * What the log does to the cluster's membership and version, and to the v2 keyspace, which counts
- * these changes in its index: Go members keep the membership in it. Apply uses this, and so does
- * whoever replays the log of a Go member whose data is taken over.
+ * Applies log entries to the cluster's membership and version. These changes also advance the v2
+ * store's index, because Go members keep the membership there. Used by apply and by log replay when
+ * importing a Go member's data.
  */
 
 import { membershippb, type RequestError, raftpb } from "@kvorum/proto";
@@ -21,7 +21,7 @@ export class ClusterChanges {
     this.#keyspace = keyspace;
   }
 
-  /** Gives the verdict; null where the change was carried out. */
+  /** Validates and applies a conf change. Returns the error, or null on success. */
   changeConfiguration(change: raftpb.ConfChange): RequestError | null {
     const members = this.#members;
     const error = members.checkConfChange(change);
@@ -39,7 +39,9 @@ export class ClusterChanges {
     return null;
   }
 
-  /** One of the three setters of an InternalRaftRequest; others are left alone. */
+  /**
+   * Applies one of the three membership setters of an InternalRaftRequest. Ignores other fields.
+   */
   applySetter(field: number, body: Uint8Array): void {
     if (field === RequestField.CLUSTER_VERSION_SET) {
       this.#setClusterVersion(membershippb.decodeClusterVersionSetRequest(body).ver);
@@ -53,7 +55,10 @@ export class ClusterChanges {
     }
   }
 
-  /** Why a v2 Request about the cluster is left out, as on every member; null: it is not. */
+  /**
+   * Returns the reason every member skips this cluster-related v2 Request, or null if it is not
+   * skipped.
+   */
   faultOf(command: V2Command): string | null {
     if (command.kind === "badVersion") {
       return `${JSON.stringify(command.version)} is no cluster version`;
@@ -65,7 +70,7 @@ export class ClusterChanges {
     return isKnown ? null : `attributes of unknown member ${memberIdText(memberId)}`;
   }
 
-  /** A v2 Request, at its place in the log; null where it is none for the keyspace. */
+  /** Applies a v2 Request at `entryIndex`. Returns null if it is not a v2 store request. */
   applyV2(command: V2Command, entryIndex: number): KeyspaceOutcome {
     if (command.kind === "badVersion") this.#keyspace.noteInternalChange("set", "/0/version");
     if (this.faultOf(command) !== null) return null;
@@ -91,7 +96,7 @@ export class ClusterChanges {
 
   #setAttributes(attributes: Parameters<MembershipCommands["setAttributes"]>[0]): void {
     this.#members.setAttributes(attributes);
-    // Those of a removed member are ignored.
+    // Attributes of a removed member are ignored.
     if (this.#members.get(attributes.id) === undefined) return;
     const id = memberIdText(attributes.id);
     this.#keyspace.noteInternalChange("set", `/0/members/${id}/attributes`);

@@ -5,7 +5,7 @@
 
 import { bytesToUtf8, CorruptionError, utf8ToBytes } from "@kvorum/base";
 
-/** The part of raftpb.ConfState that etcd ever has; it never enters a joint configuration. */
+/** The subset of raftpb.ConfState that etcd uses. etcd never enters a joint configuration. */
 export interface StoredConfState {
   readonly voters: readonly bigint[];
   readonly learners: readonly bigint[];
@@ -19,7 +19,7 @@ export function encodeConfState(confState: StoredConfState): Uint8Array {
   return utf8ToBytes(`{${fields.join(",")}}`);
 }
 
-/** @throws CorruptionError on text of any other form. */
+/** @throws CorruptionError if the JSON is not in the expected format. */
 export function decodeConfState(bytes: Uint8Array): StoredConfState {
   const text = bytesToUtf8(bytes).replace(/\s/g, "");
   const form =

@@ -1,6 +1,6 @@
 /**
- * The checks of a put before it is proposed, on the client's own bytes: what `checkPut` and
- * `putCost` do for a decoded request, without decoding it.
+ * Validates a put before it is proposed. Equivalent to `checkPut` and `putCost`, but works on the
+ * client's encoded request without decoding it.
  */
 
 import { RequestError } from "@kvorum/proto";
@@ -8,14 +8,14 @@ import { parsePut } from "../log-entry/entry-parser.ts";
 import { PutFields } from "../mvcc/mvcc-store.ts";
 import { putCostOf } from "./quota.ts";
 
-/** One per service: it keeps what it read last. */
+/** Holds the most recently parsed put, so use one instance per service. */
 export class PutAdmission {
   readonly #put: PutFields = new PutFields();
 
   /**
-   * Reads a PutRequest, which an entry may then carry as it is. Returns its quota cost in bytes;
-   * `check` says whether it is well formed otherwise, since the quota comes first.
-   * @throws DecodeError on bytes that are no PutRequest.
+   * Parses a PutRequest, which can then go into an entry unchanged. Returns its quota cost in
+   * bytes. Validation is left to `check`, because the quota is checked first.
+   * @throws DecodeError if the bytes are not a valid PutRequest.
    */
   read(request: Uint8Array): number {
     const put = this.#put;
@@ -26,13 +26,16 @@ export class PutAdmission {
     });
   }
 
-  /** The key length of the put that `read` has read if it has a lease, or else 0. */
+  /** The key length of the last parsed put if it has a lease, otherwise 0. */
   get leasedKeyBytes(): number {
     const put = this.#put;
     return (put.leaseLow | put.leaseHigh) === 0 ? 0 : put.keyEnd - put.keyStart;
   }
 
-  /** Checks what `read` has read. @throws RequestError EmptyKey, ValueProvided, LeaseProvided. */
+  /**
+   * Validates the last parsed put.
+   * @throws RequestError EmptyKey, ValueProvided, LeaseProvided.
+   */
   check(): void {
     const put = this.#put;
     if (put.keyEnd === put.keyStart) throw new RequestError("EmptyKey");

@@ -7,7 +7,7 @@
 import type { etcdserverpb } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
 
-/** etcd's default, used where the configured quota is 0. */
+/** etcd's default, used if the configured quota is 0. */
 export const DEFAULT_QUOTA_BYTES: number = 2 * 1024 * 1024 * 1024;
 
 const PUT_OVERHEAD_BYTES = 256;
@@ -21,7 +21,10 @@ export function putCostOf(sizes: { keyBytes: number; valueBytes: number }): numb
   return PUT_OVERHEAD_BYTES + sizes.keyBytes + sizes.valueBytes;
 }
 
-/** The costlier branch, nested transactions included; 0 for one that puts nothing. */
+/**
+ * Returns the cost of the more expensive branch, including nested transactions; 0 if there are no
+ * puts.
+ */
 export function txnCost(request: etcdserverpb.TxnRequest): number {
   return Math.max(branchCost(request.success), branchCost(request.failure));
 }
@@ -36,11 +39,11 @@ function branchCost(ops: readonly etcdserverpb.RequestOp[]): number {
 }
 
 export class Quota {
-  /** Bytes; Infinity while the quota is off. */
+  /** The quota in bytes, or Infinity if it is disabled. */
   readonly limitBytes: number;
   readonly #backend: Backend;
 
-  /** @param configuredBytes - 0: the default; negative: off. */
+  /** @param configuredBytes - 0 selects the default; a negative value disables the quota. */
   constructor(backend: Backend, configuredBytes: number) {
     this.#backend = backend;
     this.limitBytes =

@@ -1,7 +1,6 @@
 /**
- * Which v2 Requests of the log are about the cluster (docs/spec/apply.md 3): releases up
- * to 3.5 write a member's attributes and the cluster version in this form. All others are requests
- * of the v2 API, for the keyspace.
+ * Classifies the v2 Requests in the log (docs/spec/apply.md 3). Releases up to 3.5 use them to
+ * write member attributes and the cluster version. All others are v2 API requests for the v2 store.
  */
 
 import {
@@ -18,7 +17,7 @@ import { clusterVersionOf } from "../membership/cluster-version-text.ts";
 export type V2Command =
   | { readonly kind: "attributes"; readonly memberId: bigint; readonly value: V2Attributes }
   | { readonly kind: "version"; readonly version: string }
-  /** Written by nobody who decides for the cluster: it takes its index, and changes nothing. */
+  /** A version that no member would decide on. It consumes an index and changes nothing. */
   | { readonly kind: "badVersion"; readonly version: string }
   | { readonly kind: "badAttributes"; readonly reason: string }
   | { readonly kind: "nothing" }
@@ -34,7 +33,7 @@ export interface V2Request {
   readonly command: V2Command;
 }
 
-/** The last cluster version that members write in this form; later ones come in v3 requests. */
+/** The last cluster version written as a v2 Request. Later versions use v3 requests. */
 const LAST_VERSION: MinorVersion = { major: 3, minor: 7 };
 const ATTRIBUTES_PATH = /^\/0\/members\/([0-9a-f]{1,16})\/attributes$/;
 
@@ -46,7 +45,7 @@ export function decodeV2Request(bytes: Uint8Array): V2Request {
 
 function commandOf(request: v2pb.Request): V2Command {
   const method = bytesToLatin1(request.Method ?? EMPTY_BYTES);
-  // A read that goes through the log to be in order: 3.4 makes one for each request to /health.
+  // A read that is ordered through the log. etcd 3.4 issues one for each request to /health.
   if (method === "QGET") return { kind: "nothing" };
   const isConditional =
     request.PrevExist !== null ||
@@ -54,7 +53,7 @@ function commandOf(request: v2pb.Request): V2Command {
     (request.PrevValue !== null && request.PrevValue.length > 0);
   if (method === "PUT" && !isConditional) {
     const path = bytesToLatin1(request.Path ?? EMPTY_BYTES);
-    // Values of the keyspace may be long, and are no text.
+    // Decode lazily: v2 store values may be large and need not be text.
     const value = (): string => bytesToUtf8(request.Val ?? EMPTY_BYTES);
     if (path === "/0/version") return versionCommand(value());
     const match = ATTRIBUTES_PATH.exec(path);
@@ -75,7 +74,7 @@ function versionCommand(version: string): V2Command {
     : { kind: "badVersion", version };
 }
 
-/** Null for a text that no member writes. */
+/** Returns null if the attributes JSON is malformed. */
 function parseAttributes(text: string): V2Attributes | null {
   let parsed: unknown;
   try {

@@ -1,14 +1,14 @@
 /**
- * Users, roles, the enabled flag and the auth revision: in memory, and in the backend in etcd's
- * own bytes (docs/spec/disk-format.md 6):
+ * Stores users, roles, the enabled flag and the auth revision, in memory and in the backend in
+ * etcd's format (docs/spec/disk-format.md 6):
  *
  *   auth/authEnabled      one byte, 1 or 0; absent until auth was first enabled
  *   auth/authRevision     u64, big endian; 1 on an empty store
- *   authUsers/<name>      authpb.User   {1 name, 2 password (bcrypt text), 3 roles sorted, 4 options}
+ *   authUsers/<name>      authpb.User   {1 name, 2 password (bcrypt hash), 3 roles sorted, 4 options}
  *   authRoles/<name>      authpb.Role   {1 name, 2 keyPermission, sorted by key}
  *
- * Nothing is decided here. Records are replaced, never changed in place. Names are latin1 strings
- * of their UTF-8 bytes, so that their order is etcd's byte order.
+ * This module contains no policy. Records are replaced, never mutated. Names are latin1 strings of
+ * their UTF-8 bytes, so that they sort in etcd's byte order.
  */
 
 import {
@@ -34,7 +34,10 @@ export class AuthRecords {
   #isEnabled = false;
   #revision: number;
 
-  /** Restores from the backend. @throws CorruptionError where a record cannot be read. */
+  /**
+   * Restores the records from the backend.
+   * @throws CorruptionError if a record cannot be decoded.
+   */
   constructor(backend: Backend) {
     this.#backend = backend;
     load(backend, "authUsers", authpb.decodeUser, this.#users);
@@ -55,12 +58,15 @@ export class AuthRecords {
     this.#backend.put("auth", AUTH_ENABLED, new Uint8Array([isEnabled ? 1 : 0]));
   }
 
-  /** Counts changes; at least 1. */
+  /** The auth revision, incremented on each change. At least 1. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Every change of users, roles and permissions does it, and switching auth off. */
+  /**
+   * Increments the auth revision. Called when users, roles or permissions change, or auth is
+   * disabled.
+   */
   advanceRevision(): void {
     this.#revision++;
     this.#backend.put("auth", AUTH_REVISION, encodeUint64(this.#revision));
@@ -74,17 +80,20 @@ export class AuthRecords {
     return this.#roles.get(recordKey(name));
   }
 
-  /** In byte order. */
+  /** Returns the user names in byte order. */
   userNames(): string[] {
     return namesOf(this.#users);
   }
 
-  /** In byte order. */
+  /** Returns the role names in byte order. */
   roleNames(): string[] {
     return namesOf(this.#roles);
   }
 
-  /** In byte order of their names; a copy, safe against changes. */
+  /**
+   * Returns the users in byte order of their names. The array is a copy, unaffected by later
+   * changes.
+   */
   users(): authpb.User[] {
     return sortedKeys(this.#users).map((key) => this.#users.get(key)!);
   }
@@ -118,14 +127,17 @@ export class AuthRecords {
   }
 }
 
-/** The order in which etcd sorts names: by their bytes. */
+/** Compares names bytewise, as etcd does. */
 export function compareNames(a: string, b: string): number {
   const left = recordKey(a);
   const right = recordKey(b);
   return left < right ? -1 : left > right ? 1 : 0;
 }
 
-/** The name's UTF-8 bytes as latin1; the name itself while it is ASCII, which is nearly always. */
+/**
+ * Returns the name's UTF-8 bytes as a latin1 string. ASCII names, the common case, are returned as
+ * is.
+ */
 function recordKey(name: string): string {
   for (let i = 0; i < name.length; i++) {
     if (name.charCodeAt(i) > 0x7f) return bytesToLatin1(utf8ToBytes(name));
@@ -141,7 +153,8 @@ function load<Record>(
 ): void {
   backend.scan(bucket, EVERYTHING, (key, value) => {
     try {
-      // A copy: decoded bytes are views of it, and the backend's ends with this visit.
+      // Copy the value: decoded fields are views into it, and the backend's buffer is only valid
+      // during this callback.
       into.set(bytesToLatin1(key), decode(value.slice()));
     } catch (error) {
       if (!(error instanceof DecodeError)) throw error;

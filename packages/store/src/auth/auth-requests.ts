@@ -1,13 +1,13 @@
 /**
- * The auth requests of the log, fields 1000 to 1204 of InternalRaftRequest: what they demand and
- * what they change. docs/spec/api.md 8.1 to 8.3; docs/spec/apply.md 5.6.
+ * Applies the auth requests in the log (fields 1000 to 1204 of InternalRaftRequest).
+ * docs/spec/api.md 8.1 to 8.3; docs/spec/apply.md 5.6.
  *
- * A request either fails before its first change or changes records and, with few exceptions, the
- * auth revision. Answers are bodies without header.
+ * A request either fails before making any change, or updates records and, with few exceptions, the
+ * auth revision. Responses are bodies without a header.
  *
- * While the cluster still speaks as etcd 3.4 does (cluster version below 3.5), three rules are
- * those of 3.4, so that its members and this one agree: permissions are not validated, an empty
- * password is hashed like any other, and a token carries the index of its own entry.
+ * Below cluster version 3.5, three etcd 3.4 rules apply so that this member agrees with 3.4
+ * members: permissions are not validated, an empty password is hashed like any other, and a token
+ * carries the index of its own entry.
  */
 
 import { assert, compareBytes, EMPTY_BYTES, equalBytes, utf8ToBytes } from "@kvorum/base";
@@ -20,7 +20,7 @@ import type { PasswordHasher } from "./password-port.ts";
 import { type PermissionChecks, ROOT } from "./permission-checks.ts";
 import type { SimpleTokens } from "./simple-tokens.ts";
 
-/** For these, the caller must hold role root while auth is enabled. */
+/** Requests that require the root role while auth is enabled. */
 const adminFields: ReadonlySet<number> = new Set([
   AuthField.ENABLE,
   AuthField.DISABLE,
@@ -37,17 +37,17 @@ const adminFields: ReadonlySet<number> = new Set([
   AuthField.ROLE_REVOKE_PERMISSION,
 ]);
 
-/** What role `root` shows; its record holds no permissions. */
+/** The permission reported for role `root`, whose stored record has none. */
 const ROOT_PERMISSION = {
   permType: authpb.PermissionType.READWRITE,
   key: EMPTY_BYTES,
   rangeEnd: new Uint8Array([0]),
 };
 
-/** What a request may know of its entry. */
+/** The log entry context available to an auth request. */
 export interface EntryPlace {
   readonly index: number;
-  /** Monotonic; only the life of tokens depends on it. */
+  /** Monotonic time. Only token expiry depends on it. */
   readonly nowMs: number;
 }
 
@@ -55,7 +55,7 @@ export interface AuthRequestParts {
   readonly records: AuthRecords;
   readonly checks: PermissionChecks;
   readonly tokens: SimpleTokens;
-  /** Null where no log with clear-text passwords is ever applied. */
+  /** May be null if no log containing plaintext passwords is ever applied. */
   readonly passwordHasher: PasswordHasher | null;
   /** The cluster version, null while undecided. */
   readonly clusterVersion: () => string | null;
@@ -70,7 +70,10 @@ export class AuthRequests {
     this.#records = parts.records;
   }
 
-  /** @throws RequestError where the caller may not, or the request fails; nothing changed then. */
+  /**
+   * @throws RequestError if the caller is not authorized or the request fails. The state is then
+   *   unchanged.
+   */
   apply(field: number, body: Uint8Array, caller: Caller, place: EntryPlace): Uint8Array {
     const { checks } = this.#parts;
     if (this.#records.isEnabled && adminFields.has(field)) checks.checkAdmin(caller);
@@ -145,7 +148,8 @@ export class AuthRequests {
     if (user === undefined || user.options?.noPassword === true) {
       throw new RequestError("AuthFailed");
     }
-    // Since 3.5 the applied index is published after the entry, so they see the one before it.
+    // Since 3.5, etcd publishes the applied index after applying the entry, so the token gets the
+    // previous index.
     const index = this.#speaks34() ? place.index : place.index - 1;
     const token = `${request.simpleToken}.${index}`;
     this.#parts.tokens.assign(token, request.name, place.nowMs);
@@ -252,13 +256,14 @@ export class AuthRequests {
     if (!this.#speaks34() && !isValid(perm)) throw new RequestError("InvalidAuthMgmt");
     const role = this.#role(name);
     const keyPermission = [...role.keyPermission];
-    // Copies: the request's bytes are views of the entry.
+    // Copy, because the request's fields are views into the entry.
     const key = perm.key.slice();
     const granted = { permType: perm.permType, key, rangeEnd: perm.rangeEnd.slice() };
     const first = keyPermission.findIndex((other) => compareBytes(other.key, key) >= 0);
     const at = first < 0 ? keyPermission.length : first;
     const found = keyPermission[at];
-    // Only the first one of this key is looked at; others of the same range stay beside the new.
+    // Only the first permission with this key is compared. Later ones with the same range are kept
+    // alongside the new one.
     if (
       found !== undefined &&
       equalBytes(found.key, key) &&
@@ -304,8 +309,9 @@ export class AuthRequests {
   }
 
   /**
-   * The bcrypt text to store: hashed by the proposer, or here where the entry says it in clear.
-   * Empty where the request brings neither: nobody can log in then.
+   * Returns the bcrypt hash to store. It comes from the proposer, or is computed here if the entry
+   * has a plaintext password. If the request has neither, the result is empty and the user cannot
+   * log in.
    */
   #passwordOf(request: { password: string; hashedPassword: string }): Uint8Array {
     const { password, hashedPassword } = request;
@@ -335,7 +341,7 @@ function isValid({ key, rangeEnd }: authpb.Permission): boolean {
 
 const BASE64 = /^(?:[A-Za-z0-9+/]{4})*(?:[A-Za-z0-9+/]{2}==|[A-Za-z0-9+/]{3}=)?$/;
 
-/** Null for text that is no padded standard base64. */
+/** Returns null if `text` is not valid padded standard base64. */
 function decodeBase64(text: string): Uint8Array | null {
   if (!BASE64.test(text)) return null;
   const alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";

@@ -1,7 +1,7 @@
 /**
- * Auth of one store: users, roles and permissions, all of them replicated, and the tokens that
- * this member knows. `apply` drives it with the log; the server asks it before it reads, and
- * before it proposes what only itself decides. The folder's one way out.
+ * A store's auth state: the replicated users, roles and permissions, and this member's tokens.
+ * `apply` updates it from the log. The server checks it before reads, and before proposing requests
+ * that only the proposer authorizes. This is the directory's only entry point.
  */
 
 import type { authpb, etcdserverpb } from "@kvorum/proto";
@@ -31,7 +31,10 @@ export class Auth implements AuthLayer {
   #checks: PermissionChecks;
   #requests: AuthRequests;
 
-  /** Restores everything from the backend. @throws CorruptionError on damage. */
+  /**
+   * Restores the auth state from the backend.
+   * @throws CorruptionError if the stored state is corrupt.
+   */
   constructor(options: AuthOptions) {
     this.#options = options;
     this.tokens = new SimpleTokens({ ttlMs: options.tokenTtlMs });
@@ -42,8 +45,8 @@ export class Auth implements AuthLayer {
   }
 
   /**
-   * Starts over from what a backend holds, as after a snapshot was installed. All tokens end: what
-   * became of their users in between is not known.
+   * Reloads the auth state from `backend`, for example after a snapshot is installed. Invalidates
+   * all tokens, because their users may have changed in the meantime.
    */
   reload(backend: Backend): void {
     this.tokens.dropAll();
@@ -68,32 +71,35 @@ export class Auth implements AuthLayer {
     return this.#records.isEnabled;
   }
 
-  /** Counts changes of users, roles and permissions; at least 1. */
+  /** The auth revision, incremented when users, roles or permissions change. At least 1. */
   get revision(): number {
     return this.#records.revision;
   }
 
-  /** As stored; nobody changes it. */
+  /** Returns the stored user record, which must not be modified. */
   user(name: string): authpb.User | undefined {
     return this.#records.user(name);
   }
 
-  /** In byte order. */
+  /** Returns the user names in byte order. */
   userNames(): readonly string[] {
     return this.#records.userNames();
   }
 
-  /** As stored; nobody changes it. */
+  /** Returns the stored role record, which must not be modified. */
   role(name: string): authpb.Role | undefined {
     return this.#records.role(name);
   }
 
-  /** In byte order. */
+  /** Returns the role names in byte order. */
   roleNames(): readonly string[] {
     return this.#records.roleNames();
   }
 
-  /** Whom the member itself acts as where the log asks for a user; null while auth is off. */
+  /**
+   * The identity this member uses for internal proposals that need a user; null if auth is
+   * disabled.
+   */
   get rootCaller(): Caller | null {
     return this.isEnabled ? { username: ROOT, authRevision: this.revision } : null;
   }
@@ -110,7 +116,10 @@ export class Auth implements AuthLayer {
     this.#checks.checkPut(caller, put);
   }
 
-  /** Also of a watch, with the range as the client sent it. */
+  /**
+   * Checks read permission for a range. Also used for watches, with the range as the client sent
+   * it.
+   */
   checkRange(caller: Caller, range: { key: Uint8Array; rangeEnd: Uint8Array }): void {
     this.#checks.checkRange(caller, range);
   }
@@ -135,17 +144,23 @@ export class Auth implements AuthLayer {
     return this.#checks.checkKeys(caller, keys, { kind: "write", stepKeys });
   }
 
-  /** Every key that hangs on the lease. */
+  /** Checks permission for every key attached to the lease. */
   checkLeaseKeys(caller: Caller, id: bigint, kind: "read" | "write"): void {
     this.#checks.checkLease(caller, id, kind);
   }
 
-  /** Any user. @throws RequestError UserEmpty. */
+  /**
+   * Requires an authenticated user.
+   * @throws RequestError UserEmpty.
+   */
   checkKnown(caller: Caller): void {
     this.#checks.checkKnown(caller);
   }
 
-  /** A user with role root. @throws RequestError UserEmpty, UserNotFound, PermissionDenied. */
+  /**
+   * Requires a user with the root role.
+   * @throws RequestError UserEmpty, UserNotFound, PermissionDenied.
+   */
   checkAdmin(caller: Caller): void {
     this.#checks.checkAdmin(caller);
   }

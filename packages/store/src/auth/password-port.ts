@@ -1,13 +1,13 @@
 /**
- * Where the hash of a password comes from. The store is pure, so whoever opens it brings one.
+ * Password hashing interface. The store is pure, so the caller that opens it provides the hasher.
  *
- * Only members of etcd 3.4 write passwords into the log as they are; each member then hashes them
- * with a salt of its own, so that bucket authUsers differs between members (docs/spec/apply.md
- * 5.6). Everyone else hashes before proposing. Checking a password is the server's business: what
- * `authenticate` finds in the log has been checked already.
+ * Only etcd 3.4 members write plaintext passwords to the log. Each member then hashes them with its
+ * own salt, so bucket authUsers differs between members (docs/spec/apply.md 5.6). Other members
+ * hash before proposing. The server verifies passwords, so an `authenticate` request in the log has
+ * already been verified.
  */
 
 export interface PasswordHasher {
-  /** The bcrypt text of a password, synchronously: apply waits for it. */
+  /** Returns the bcrypt hash of a password. Synchronous, so it blocks apply. */
   hash(password: string): Uint8Array;
 }

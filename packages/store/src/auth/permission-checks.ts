@@ -1,10 +1,9 @@
 /**
- * Who may do what: the checks in front of requests while auth is enabled. docs/spec/api.md 8.5 and
- * 8.6; docs/spec/apply.md 5.6. Every check throws a RequestError, or the request may go on; without
- * auth, none is called.
+ * Permission checks that run before requests while auth is enabled. docs/spec/api.md 8.5 and 8.6;
+ * docs/spec/apply.md 5.6. Each check throws a RequestError to deny the request. None is called
+ * while auth is disabled.
  *
- * What role a user holds is looked at anew after each change of the auth revision; the ranges that
- * the roles come to are kept until then.
+ * The ranges granted by a user's roles are cached until the auth revision changes.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -16,11 +15,11 @@ import { type KeySpan, PermittedRanges, spanOf } from "./permitted-ranges.ts";
 
 export const ROOT = "root";
 
-/** Which keys hang on a lease. */
+/** Queries about the keys attached to a lease. */
 export interface LeaseKeys {
-  /** 0 for a lease that is not there. */
+  /** Returns the number of attached keys, or 0 if the lease does not exist. */
   keysCount(id: bigint): number;
-  /** All of them. */
+  /** Whether all attached keys fall within `ranges`. */
   areKeysIn(id: bigint, ranges: PermittedRanges): boolean;
 }
 
@@ -35,7 +34,7 @@ export class PermissionChecks {
   readonly #records: AuthRecords;
   readonly #leases: LeaseKeys;
   readonly #ranges = new Map<string, UserRanges>();
-  /** Of #ranges. */
+  /** The auth revision for which `#ranges` is valid. */
   #rangesRevision = 0;
 
   constructor(records: AuthRecords, leases: LeaseKeys) {
@@ -62,7 +61,7 @@ export class PermissionChecks {
     if (request.prevKv) this.#checkSpan(caller, "read", request.key, request.rangeEnd);
   }
 
-  /** Comparisons and both branches, taken or not, at every depth. */
+  /** Checks the comparisons and both branches, taken or not, including nested transactions. */
   checkTxn(caller: Caller, request: etcdserverpb.TxnRequest): void {
     for (const { key, rangeEnd } of request.compare) this.#checkSpan(caller, "read", key, rangeEnd);
     for (const branch of [request.success, request.failure]) {
@@ -85,12 +84,16 @@ export class PermissionChecks {
 
   #checkPutOf(caller: Caller, put: { key: string; lease: bigint; wantsPrevious: boolean }): void {
     this.#checkKey(caller, "write", put.key);
-    // Whoever revokes a lease deletes its keys, so only who may write them all may add one.
+    // Revoking a lease deletes its keys, so attaching a key requires write permission on all of
+    // them.
     if (put.lease !== 0n) this.checkLease(caller, put.lease, "write");
     if (put.wantsPrevious) this.#checkKey(caller, "read", put.key);
   }
 
-  /** Every key of a lease; a lease that is not there has none. Root passes at any auth revision. */
+  /**
+   * Checks every key attached to a lease. A missing lease has no keys. Root passes at any auth
+   * revision.
+   */
   checkLease(caller: Caller, id: bigint, kind: "read" | "write"): void {
     if (this.#leases.keysCount(id) === 0 || this.#isRoot(caller.username)) return;
     const ranges = this.#rangesFor(caller);
@@ -99,7 +102,7 @@ export class PermissionChecks {
     }
   }
 
-  /** The keys of a lease, in steps. */
+  /** Checks the keys of a lease, yielding after every `stepKeys` keys. */
   *checkKeys(
     caller: Caller,
     keys: readonly string[],
@@ -114,12 +117,18 @@ export class PermissionChecks {
 
   // Callers ------------------------------------------------------------------------------------
 
-  /** Somebody, whoever it is. @throws RequestError UserEmpty. */
+  /**
+   * Requires an authenticated user.
+   * @throws RequestError UserEmpty.
+   */
   checkKnown(caller: Caller): void {
     if (caller.username === "") throw new RequestError("UserEmpty");
   }
 
-  /** Somebody with role root. @throws RequestError UserEmpty, UserNotFound, PermissionDenied. */
+  /**
+   * Requires a user with the root role.
+   * @throws RequestError UserEmpty, UserNotFound, PermissionDenied.
+   */
   checkAdmin(caller: Caller): void {
     this.checkKnown(caller);
     if (this.#records.user(caller.username) === undefined) throw new RequestError("UserNotFound");
@@ -153,7 +162,10 @@ export class PermissionChecks {
     }
   }
 
-  /** Null: the caller may do everything. The order of the refusals is etcd's. */
+  /**
+   * Returns the caller's permitted ranges, or null if unrestricted. Errors are checked in etcd's
+   * order.
+   */
   #rangesFor(caller: Caller): UserRanges | null {
     const { revision } = this.#records;
     if (caller.authRevision === 0) throw new RequestError("UserEmpty");
@@ -180,7 +192,7 @@ export class PermissionChecks {
     for (const name of roles) {
       for (const { permType, key, rangeEnd } of this.#records.role(name)?.keyPermission ?? []) {
         const span = spanOf(key, rangeEnd);
-        // A type of the future grants nothing here, as in etcd.
+        // As in etcd, an unknown permission type grants nothing.
         const isBoth = permType === READWRITE;
         if (isBoth || permType === READ) read.push(span);
         if (isBoth || permType === WRITE) write.push(span);

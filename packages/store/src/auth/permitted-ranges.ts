@@ -1,9 +1,9 @@
 /**
- * The union of permission ranges of one kind (reading or writing), for asking whether a key or a
- * whole range lies inside. docs/spec/api.md 8.5: a key needs any range that contains it; a
- * range must be covered completely, and touching ranges join.
+ * The union of permission ranges of one kind (read or write), for testing whether it contains a key
+ * or a range. docs/spec/api.md 8.5: a key may be in any range, a range must be covered completely,
+ * and adjacent ranges are merged.
  *
- * Keys are latin1 strings; an open end is OPEN_END, which sorts behind every key.
+ * Keys are latin1 strings. An open end is OPEN_END, which sorts after every key.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -17,8 +17,8 @@ export interface KeySpan {
 }
 
 /**
- * The keys that (key, range_end) of a request or permission mean: one key, or a range that may be
- * open or, with an end not behind its begin, empty.
+ * Converts the (key, range_end) of a request or permission to a span: a single key, or a range that
+ * may be open-ended. The span is empty if its end is not after its start.
  */
 export function spanOf(key: Uint8Array, rangeEnd: Uint8Array): KeySpan {
   const begin = bytesToLatin1(key);
@@ -27,11 +27,14 @@ export function spanOf(key: Uint8Array, rangeEnd: Uint8Array): KeySpan {
 }
 
 export class PermittedRanges {
-  /** Joined: disjoint, not even touching, ascending. */
+  /** Starts of the merged ranges, which are disjoint, non-adjacent and ascending. */
   readonly #begins: string[] = [];
   readonly #ends: string[] = [];
 
-  /** Ranges of any order and overlap. Empty ones and those of the empty key grant nothing. */
+  /**
+   * `spans` may be unsorted and may overlap. Empty spans and spans that start at the empty key
+   * grant nothing.
+   */
   constructor(spans: readonly KeySpan[]) {
     const given = spans
       .filter(({ begin, end }) => begin !== "" && begin < end)
@@ -45,15 +48,15 @@ export class PermittedRanges {
     }
   }
 
-  /** Is the key inside? */
+  /** Whether any range contains `key`. */
   containsKey(key: string): boolean {
     const i = this.#lastBeginningAt(key);
     return i >= 0 && key < this.#ends[i]!;
   }
 
   /**
-   * Is every key of the range inside? Of a range without keys its begin counts, as in etcd. Where the
-   * end lies below that, etcd's answer depends on how its tree of several permissions has grown, too.
+   * Whether the span is fully covered. As in etcd, an empty span is tested by its start key. If its
+   * end is below its start, etcd's result also depends on the shape of its permission tree.
    */
   contains({ begin, end }: KeySpan): boolean {
     if (begin >= end) return this.containsKey(begin);
@@ -61,7 +64,7 @@ export class PermittedRanges {
     return i >= 0 && end <= this.#ends[i]!;
   }
 
-  /** The last joined range that begins at or before the key; -1 if none does. */
+  /** Returns the index of the last merged range that starts at or before `key`, or -1. */
   #lastBeginningAt(key: string): number {
     let low = 0;
     for (let high = this.#begins.length; low < high; ) {

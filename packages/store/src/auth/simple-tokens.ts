@@ -1,13 +1,13 @@
 /**
- * Simple tokens: sixteen random letters of the proposer, a dot, and an index of the log
- * (docs/spec/apply.md 5.6). They are assigned while applying, so every member knows each one, but
- * they live in memory alone: a restart or a snapshot from the leader forgets them.
+ * Simple tokens: sixteen random letters chosen by the proposer, a dot, and a log index
+ * (docs/spec/apply.md 5.6). Tokens are assigned during apply, so every member has them, but only in
+ * memory. A restart or a snapshot from the leader drops them.
  *
- * A token lives for the TTL and is extended by each use, by the monotonic clock of this member, so
- * members may disagree about old ones. Time comes in with the calls; nothing here is replicated.
+ * A token expires after the TTL, which each use extends. Expiry uses this member's monotonic clock,
+ * so members may disagree about old tokens. Callers pass in the time; nothing here is replicated.
  *
- * Invariant: the map's order is the order of ends, since all tokens live equally long and one that
- * is extended moves to the back. Forgetting the old ones is therefore a walk from the front.
+ * Invariant: the map is ordered by expiry, because all tokens have the same TTL and an extended
+ * token moves to the back. Expired tokens can therefore be evicted from the front.
  */
 
 import { MAX_SIMPLE_TOKENS, TOKEN_EXTENSION_GRAIN_MS } from "./limits.ts";
@@ -21,12 +21,12 @@ export class SimpleTokens {
   readonly #ttlMs: number;
   readonly #tokens = new Map<string, TokenState>();
 
-  /** @param options.ttlMs - life without use, in milliseconds. */
+  /** @param options.ttlMs - idle TTL, in milliseconds. */
   constructor(options: { ttlMs: number }) {
     this.#ttlMs = options.ttlMs;
   }
 
-  /** Tokens in memory; some of them may have ended. */
+  /** Number of tokens in memory, including expired tokens not yet evicted. */
   get size(): number {
     return this.#tokens.size;
   }
@@ -41,13 +41,14 @@ export class SimpleTokens {
     this.#tokens.set(token, { username, endMs: nowMs + this.#ttlMs });
   }
 
-  /** The token was assigned and not forgotten yet; it may have ended. */
+  /** Whether the token was assigned and has not been evicted. It may have expired. */
   isKnown(token: string): boolean {
     return this.#tokens.has(token);
   }
 
   /**
-   * Whose token this is, which makes it live on; undefined for one that is unknown or has ended.
+   * Returns the token's user and extends its TTL. Returns undefined if the token is unknown or
+   * expired.
    */
   use(token: string, nowMs: number): string | undefined {
     const state = this.#tokens.get(token);
@@ -65,7 +66,7 @@ export class SimpleTokens {
     return state.username;
   }
 
-  /** After a new password, or the end of the user. */
+  /** Invalidates a user's tokens after a password change or user deletion. */
   dropUser(username: string): void {
     for (const [token, state] of this.#tokens) {
       if (state.username === username) this.#tokens.delete(token);
@@ -76,7 +77,7 @@ export class SimpleTokens {
     this.#tokens.clear();
   }
 
-  /** Frees what has ended. Costs as much as there is to forget. */
+  /** Evicts expired tokens, in time proportional to their number. */
   forgetEnded(nowMs: number): void {
     for (const [token, { endMs }] of this.#tokens) {
       if (endMs > nowMs) return;
@@ -86,8 +87,8 @@ export class SimpleTokens {
 }
 
 /**
- * The index of the log that a token rests on: a member judges it only once it has applied that.
- * Null for text that is no simple token.
+ * Returns the log index in a simple token, or null if `token` is not one. A member validates the
+ * token only after applying that index.
  */
 export function tokenIndex(token: string): number | null {
   const dot = token.indexOf(".");

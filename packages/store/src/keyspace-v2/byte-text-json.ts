@@ -1,7 +1,7 @@
 /**
- * Byte texts as JSON strings, the bytes that Go writes: what is no UTF-8 becomes the escape of U+FFFD,
- * each byte for itself, and HTML characters become escapes too. Values may be a megabyte of either, so
- * it is done in one pass over the bytes.
+ * Encodes byte strings as JSON strings, byte for byte as Go does. Each invalid UTF-8 byte becomes
+ * an escaped U+FFFD, and HTML characters are escaped. A value may hold a megabyte of either, so
+ * encoding is a single pass over the bytes.
  */
 
 import { bytesToUtf8, latin1ToBytes, sequenceLength } from "@kvorum/base";
@@ -11,14 +11,17 @@ import type { ByteText } from "./tree-node.ts";
 const PLAIN = /^[\x00-%'-;=?-\x7f]*$/;
 /** The longest escape of one byte. */
 const ESCAPE_BYTES = 6;
-/** Of the text, in one piece. */
+/** Input bytes per chunk. */
 const PIECE_BYTES = 16 * 1024;
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const REPLACEMENT = 0xfffd;
 const HEX = latin1ToBytes("0123456789abcdef");
 
-/** How ASCII characters are written: as they are, behind a backslash as this one, or by number. */
+/**
+ * Values in `forms`: write the ASCII character literally, or as a numeric escape. Any other value
+ * is the character to write after a backslash.
+ */
 const AS_IT_IS = 0;
 const BY_NUMBER = 1;
 const forms = Uint8Array.from({ length: 0x80 }, (_, code) => {
@@ -33,11 +36,12 @@ export function byteTextJson(text: ByteText): string {
   return PLAIN.test(text) ? JSON.stringify(text) : [...byteTextPieces(text)].join("");
 }
 
-/** The same in pieces, none of which takes a millisecond. */
+/** Chunked version of `byteTextJson`. Each chunk takes less than a millisecond. */
 export function* byteTextPieces(text: ByteText): Generator<string, void> {
   const bytes = latin1ToBytes(text);
   const output = new Uint8Array(ESCAPE_BYTES * Math.min(bytes.length, PIECE_BYTES) + 1);
-  // A decoder would take the first character for a byte order mark, if it is one.
+  // Start every chunk with a quote, so that the decoder does not strip a leading U+FEFF as a byte
+  // order mark.
   output[0] = QUOTE;
   for (let i = 0; i < bytes.length; ) {
     const isFirst = i === 0;
@@ -71,7 +75,7 @@ export function* byteTextPieces(text: ByteText): Generator<string, void> {
   yield bytes.length === 0 ? '""' : '"';
 }
 
-/** Four digits behind `\u`; returns where the output goes on. */
+/** Writes a `\u` escape with four hex digits. Returns the next output offset. */
 function writeNumber(output: Uint8Array, at: number, code: number): number {
   output[at] = BACKSLASH;
   output[at + 1] = 0x75;
@@ -82,7 +86,7 @@ function writeNumber(output: Uint8Array, at: number, code: number): number {
   return at + ESCAPE_BYTES;
 }
 
-/** U+2028 and U+2029, which old JavaScript takes for line ends. */
+/** Matches U+2028 and U+2029, which older JavaScript treats as line terminators. */
 function isLineSeparator(bytes: Uint8Array, offset: number): boolean {
   return (
     bytes[offset] === 0xe2 && bytes[offset + 1] === 0x80 && (bytes[offset + 2]! & 0xfe) === 0xa8

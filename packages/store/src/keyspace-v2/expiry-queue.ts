@@ -1,6 +1,6 @@
 /**
- * Nodes with a TTL, the one that ends first in front: a binary heap. Every replica takes them out
- * in the same order, so equal instants are told apart by index and path.
+ * A binary min-heap of nodes with a TTL, ordered by expiration. Ties are broken by index and path,
+ * so that every replica expires nodes in the same order.
  */
 
 import type { TreeNode } from "./tree-node.ts";
@@ -16,10 +16,10 @@ export class ExpiryQueue {
     return this.#nodes[0] ?? null;
   }
 
-  /** When its nodes end, in order. The queue must not change meanwhile. */
+  /** Yields expiration times in ascending order. The queue must not change during iteration. */
   *ends(): Generator<bigint, void> {
     const nodes = this.#nodes;
-    // Places in the heap whose parents have had their turn; the one that ends first is the last.
+    // Heap positions whose parents have been yielded, with the earliest expiration last.
     const open = nodes.length === 0 ? [] : [0];
     for (let position = open.pop(); position !== undefined; position = open.pop()) {
       yield nodes[position]!.expiration!;
@@ -29,7 +29,10 @@ export class ExpiryQueue {
     }
   }
 
-  /** Where a place in the heap belongs among others, which are ordered from the last end to the first. */
+  /**
+   * Returns the insertion index for a heap position in `open`, which is sorted by descending
+   * expiration.
+   */
   #turnOf(position: number, open: readonly number[]): number {
     const node = this.#nodes[position]!;
     let from = 0;
@@ -42,7 +45,7 @@ export class ExpiryQueue {
     return from;
   }
 
-  /** Gives the node another end, null for none, and its place. */
+  /** Sets the node's expiration (null for none) and updates its position in the queue. */
   setExpiration(node: TreeNode, expiration: bigint | null): void {
     this.remove(node);
     node.expiration = expiration;
@@ -51,7 +54,7 @@ export class ExpiryQueue {
     this.#rise(node, this.#nodes.length - 1);
   }
 
-  /** Without effect where it is not in the queue. Its expiration stays to be read. */
+  /** Removes the node if it is queued. Leaves its `expiration` unchanged. */
   remove(node: TreeNode): void {
     const position = node.queuePosition;
     if (position === -1) return;

@@ -1,7 +1,7 @@
 /**
- * Instants in Unix nanoseconds as RFC 3339 text, the way Go prints and reads them. The calendar is
- * the proleptic Gregorian one; dates are counted in years that begin in March, so that the leap day
- * comes last.
+ * Converts between Unix nanoseconds and RFC 3339 timestamps, as Go formats and parses them. Uses
+ * the proleptic Gregorian calendar. Calculations use years that start in March, so that the leap
+ * day comes last.
  */
 
 const NANOS_PER_SECOND = 1_000_000_000n;
@@ -12,7 +12,7 @@ const DAYS_TO_EPOCH = 719_468;
 const INSTANT =
   /^(\d{4})-(\d\d)-(\d\d)T(\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:Z|([+-])(\d\d):(\d\d))$/;
 
-/** In UTC, with as many digits of the second as it has. */
+/** Formats a timestamp in UTC, without trailing zeros in the fractional seconds. */
 export function formatInstant(nanos: bigint): string {
   const seconds = floorDivide(nanos, NANOS_PER_SECOND);
   const fraction = String(nanos - seconds * NANOS_PER_SECOND)
@@ -26,7 +26,7 @@ export function formatInstant(nanos: bigint): string {
   return `${date}T${clock.map(twoDigits).join(":")}${fraction === "" ? "" : `.${fraction}`}Z`;
 }
 
-/** Null for other text. */
+/** Returns null if `text` is not in RFC 3339 format. */
 export function parseInstant(text: string): bigint | null {
   const match = INSTANT.exec(text);
   if (match === null) return null;

@@ -1,4 +1,4 @@
-/** How often what was asked of the v2 keyspace on this member; for `/v2/stats/store`. */
+/** This member's v2 store operation counters, for `/v2/stats/store`. */
 
 export interface OperationCounter {
   succeeded: number;

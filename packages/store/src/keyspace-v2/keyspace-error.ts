@@ -1,6 +1,6 @@
 /**
- * What a request of the v2 API can fail with: etcd's numbers and messages. The cause names the key
- * or the values at fault; the index is the keyspace's when the request was carried out.
+ * v2 API errors, with etcd's codes and messages. The cause names the offending key or values. The
+ * index is the v2 store's index when the request was executed.
  */
 
 import type { ByteText } from "./tree-node.ts";
@@ -18,14 +18,14 @@ export const keyspaceErrors = {
 
 export type KeyspaceErrorKind = keyof typeof keyspaceErrors;
 
-/** Thrown before anything has changed. */
+/** A v2 request error. Thrown before any change is made. */
 export class KeyspaceError extends Error {
   override readonly name = "KeyspaceError";
   readonly kind: KeyspaceErrorKind;
   readonly reason: ByteText;
   readonly index: number;
 
-  /** @param reason - what is printed as the cause; a key as its whole path in the tree. */
+  /** @param reason - reported as the cause. Keys are given as full paths in the tree. */
   constructor(kind: KeyspaceErrorKind, reason: ByteText, index: number) {
     super(`${keyspaceErrors[kind].message} (${reason})`);
     this.kind = kind;

@@ -1,4 +1,4 @@
-/** What a request to the v2 keyspace did: the answer to its caller and what watchers get. */
+/** The result of a v2 store request, sent to both the caller and watchers. */
 
 import type { ByteText, TreeNode } from "./tree-node.ts";
 
@@ -12,15 +12,15 @@ export type KeyspaceAction =
   | "compareAndDelete"
   | "expire";
 
-/** A node as it was at one moment. */
+/** A point-in-time copy of a node. */
 export interface NodeView {
   readonly path: ByteText;
-  /** Null for directories, and for a key that is gone. */
+  /** Null for directories and removed keys. */
   readonly value: ByteText | null;
   readonly isDirectory: boolean;
-  /** Unix time in nanoseconds; null: never. */
+  /** Unix time in nanoseconds, or null if the node never expires. */
   readonly expiration: bigint | null;
-  /** Children that are not hidden; null where none were asked for. */
+  /** The non-hidden children, or null if they were not requested. */
   readonly nodes: readonly NodeView[] | null;
   readonly createdIndex: number;
   readonly modifiedIndex: number;
@@ -28,17 +28,17 @@ export interface NodeView {
 
 export interface KeyspaceEvent {
   readonly action: KeyspaceAction;
-  /** Its `modifiedIndex` is the event's own index. */
+  /** The affected node. Its `modifiedIndex` is the event's index. */
   readonly node: NodeView;
-  /** What the key was before; null where it was not there. */
+  /** The node before the change, or null if it did not exist. */
   readonly previous: NodeView | null;
-  /** Renewed a TTL and nothing else: no watcher sees it. */
+  /** Whether the event only refreshed a TTL. Watchers are not notified of refreshes. */
   readonly isRefresh: boolean;
 }
 
 export interface ListingOptions {
   readonly isRecursive: boolean;
-  /** Ascending by bytes on each level; otherwise in the order of creation. */
+  /** Whether to sort each level in byte order instead of creation order. */
   readonly isSorted: boolean;
 }
 
@@ -55,7 +55,7 @@ export function viewOf(node: TreeNode): NodeView {
   };
 }
 
-/** The node with its children, and with theirs where the listing is recursive. */
+/** Returns the node with its children, or with all descendants if the listing is recursive. */
 export function listingOf(node: TreeNode, options: ListingOptions): NodeView {
   const view = viewOf(node);
   if (node.children === null) return view;

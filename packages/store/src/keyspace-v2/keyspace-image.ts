@@ -1,9 +1,9 @@
 /**
- * The whole v2 keyspace as data, for the ways in and out of a store: what a Go member's snapshot
- * holds becomes records here, and the records become part of a snapshot for Go members.
+ * The entire v2 store as plain data, for import and export. Converts a Go member's snapshot to
+ * backend records, and backend records to part of a snapshot for Go members.
  *
- * Go members keep the keyspace as JSON (docs/spec/disk-format.md 4.2). Values that are no UTF-8
- * cannot travel in it; Go members lose them in the same way when they restart.
+ * Go members store the v2 store as JSON (docs/spec/disk-format.md 4.2), which cannot represent
+ * values that are not valid UTF-8. Go members lose such values in the same way when they restart.
  */
 
 import { bytesToLatin1, utf8ToBytes } from "@kvorum/base";
@@ -24,20 +24,22 @@ export interface StoredNode extends NodeRecord {
 export interface KeyspaceImage {
   readonly index: number;
   readonly isSettled: boolean;
-  /** All but `/`, `/0` and `/1`; a directory comes before what is in it. */
+  /** All nodes except `/`, `/0` and `/1`. A directory precedes its contents. */
   readonly nodes: readonly StoredNode[];
-  /** Ascending, without a gap. */
+  /** In ascending index order, without gaps. */
   readonly events: readonly KeyspaceEvent[];
 }
 
-/** Of a member that has applied nothing yet. */
+/** The image of a member that has not applied any entries. */
 export const EMPTY_KEYSPACE: KeyspaceImage = { index: 0, isSettled: true, nodes: [], events: [] };
 
 const NEVER = "0001-01-01T00:00:00Z";
-/** Later than every TTL: what is left of one is for its readers to work out. */
+/**
+ * Later than any expiration, so that no remaining TTL is written. Readers compute it themselves.
+ */
 const END_OF_TIME = 2n ** 63n;
 
-/** As the store has it. */
+/** Reads the v2 store image from the backend. */
 export function readKeyspaceImage(store: Pick<RecordStore, "get" | "scan">): KeyspaceImage {
   const refuse = (): never => {
     throw new Error("an image of the keyspace is only read");
@@ -58,7 +60,7 @@ export function readKeyspaceImage(store: Pick<RecordStore, "get" | "scan">): Key
   return { ...records.state(), nodes, events: history.from(0) };
 }
 
-/** In place of what the store had. */
+/** Replaces the v2 store in the backend with `image`. */
 export function writeKeyspaceImage(store: RecordStore, image: KeyspaceImage): void {
   const records = new KeyspaceRecords(store, { isNew: false });
   records.clearNodes();
@@ -70,7 +72,7 @@ export function writeKeyspaceImage(store: RecordStore, image: KeyspaceImage): vo
 
 // For Go members ---------------------------------------------------------------------------------
 
-/** The children of the root as members of a JSON object: `"1":{...},"2":{...}`; not `/0`. */
+/** Encodes the root's children, except `/0`, as JSON object members: `"1":{...},"2":{...}`. */
 export function encodeKeyspaceTree({ nodes }: Pick<KeyspaceImage, "nodes">): string {
   const childrenOf = new Map<ByteText, StoredNode[]>();
   for (const node of nodes) {
@@ -101,7 +103,7 @@ export function encodeKeyspaceTree({ nodes }: Pick<KeyspaceImage, "nodes">): str
   return `"1":${encode(users)}${others === "" ? "" : `,${others}`}`;
 }
 
-/** The value of `WatcherHub`: a ring of 1000 places. */
+/** Encodes the value of `WatcherHub`: a ring buffer with 1000 slots. */
 export function encodeKeyspaceHistory({ events }: Pick<KeyspaceImage, "events">): string {
   const places = events.map((event) => {
     const text = eventJson(event, { root: "", now: END_OF_TIME });
@@ -117,7 +119,10 @@ export function encodeKeyspaceHistory({ events }: Pick<KeyspaceImage, "events">)
   return `{"EventHistory":{"Queue":${queue},"StartIndex":${first},"LastIndex":${last}}}`;
 }
 
-/** Of the JSON in a Go member's snapshot. @throws JsonError. */
+/**
+ * Builds an image from the JSON in a Go member's snapshot.
+ * @throws JsonError.
+ */
 export function keyspaceImageOf(store: JsonRecord): KeyspaceImage {
   const index = counterOf(store["CurrentIndex"]);
   const nodes: StoredNode[] = [];
@@ -147,7 +152,7 @@ export function keyspaceImageOf(store: JsonRecord): KeyspaceImage {
   return { index, isSettled: index > 0, nodes, events: eventsOf(store["WatcherHub"]) };
 }
 
-/** An object of JSON. */
+/** A JSON object. */
 export type JsonRecord = { readonly [name: string]: unknown };
 
 function eventsOf(hub: unknown): readonly KeyspaceEvent[] {
@@ -181,7 +186,7 @@ function viewOf(node: JsonRecord): NodeView {
   };
 }
 
-/** @throws JsonError where it is none. */
+/** @throws JsonError if `value` is not an object. */
 export function recordOf(value: unknown): JsonRecord {
   if (typeof value !== "object" || value === null) throw new JsonError("an object is missing");
   return value as JsonRecord;

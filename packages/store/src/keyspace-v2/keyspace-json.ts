@@ -1,6 +1,6 @@
 /**
- * Events of the v2 keyspace as JSON, byte for byte as etcd writes them: in answers of the HTTP API
- * and in the snapshots of Go members. docs/spec/v2-api.md 3.
+ * Encodes v2 store events as JSON, byte for byte as etcd does in HTTP API responses and in Go
+ * members' snapshots. docs/spec/v2-api.md 3.
  */
 
 import { byteTextJson, byteTextPieces } from "./byte-text-json.ts";
@@ -10,9 +10,9 @@ import { SHORT_LISTING_CHARS } from "./limits.ts";
 import type { ByteText } from "./tree-node.ts";
 
 export interface JsonOptions {
-  /** Cut from the front of paths. */
+  /** The prefix to strip from paths. */
   readonly root: ByteText;
-  /** Now, in Unix nanoseconds: what is left of a TTL depends on it. */
+  /** The current time in Unix nanoseconds, used to compute remaining TTLs. */
   readonly now: bigint;
 }
 
@@ -24,7 +24,10 @@ export function eventJson(event: KeyspaceEvent, options: JsonOptions): string {
   return `{"action":"${event.action}","node":${nodeJson(event.node, options)}${previous}}`;
 }
 
-/** `eventJson` in pieces, where values are too long for one go; otherwise null. */
+/**
+ * Chunked version of `eventJson`. Returns null if the values are short enough to encode without
+ * yielding.
+ */
 export function longEventJson(
   event: KeyspaceEvent,
   options: JsonOptions & { readonly write: (piece: string) => void },
@@ -42,7 +45,7 @@ function* renderEvent(
   const [node, previous] = [event.node, event.previous].map(
     (view) => view && { ...view, value: view.value && "" },
   );
-  // A quote that is part of a text has a backslash, so nothing but values looks like this.
+  // Quotes inside strings are escaped, so only value fields can match NO_VALUE.
   const gaps = eventJson({ ...event, node: node!, previous: previous! }, options).split(NO_VALUE);
   write(gaps[0]!);
   for (const [i, value] of values.entries()) {
@@ -66,7 +69,7 @@ export function nodeJson(node: NodeView, options: JsonOptions): string {
   return `{${[...ownFields(node, options), ...indexFields(node)].join(",")}}`;
 }
 
-/** What stands before and after the children of a directory that shows some. */
+/** Returns the JSON before and after the children of a non-empty directory listing. */
 export function directoryJson(
   node: NodeView,
   options: JsonOptions,

@@ -1,10 +1,10 @@
 /**
- * The v2 keyspace in the backend, in bucket `kvorum`: each change is written with the entry that
- * made it, so a restart, or a copy of the store, has the keyspace of exactly that entry.
+ * Persists the v2 store in backend bucket `kvorum`. Each change is written together with its log
+ * entry, so after a restart, or in a copy of the store, the v2 store matches that entry exactly.
  *
  *   v2/state          keyspacepb.State
- *   v2/event/<index>  keyspacepb.Event, the index in 8 bytes; those that watchers can ask for
- *   v2/gone/<index>   path of a large tree that this change removed: what is still stored of it
+ *   v2/event/<index>  keyspacepb.Event (8-byte index); the history available to watchers
+ *   v2/gone/<index>   path of a large tree removed at this index whose nodes are still stored
  *   v2/node<path>     keyspacepb.Node
  */
 
@@ -17,7 +17,7 @@ import type { ByteText } from "./tree-node.ts";
 
 export interface KeyspaceState {
   readonly index: number;
-  /** The index is the same on all members. */
+  /** Whether the index is the same on all members. */
   readonly isSettled: boolean;
 }
 
@@ -37,7 +37,7 @@ const EVENT_PREFIX = "v2/event/";
 const EVENT_PREFIX_BYTES = utf8ToBytes(EVENT_PREFIX);
 const REMOVAL_PREFIX = "v2/gone/";
 const NODE_PREFIX = "v2/node";
-/** The char after the last one of a prefix: the end of its range. */
+/** The successor of a prefix's last character, used as the end of the prefix range. */
 const AFTER_SLASH = "0";
 const AFTER_PREFIX = "f";
 
@@ -45,7 +45,7 @@ export class KeyspaceRecords {
   readonly #store: RecordStore;
   readonly #isNew: boolean;
 
-  /** @param isNew - the store has applied no entry yet. */
+  /** @param isNew - whether the store has not applied any entries yet. */
   constructor(store: RecordStore, { isNew }: { readonly isNew: boolean }) {
     this.#store = store;
     this.#isNew = isNew;
@@ -85,12 +85,15 @@ export class KeyspaceRecords {
     this.#store.delete("kvorum", eventKey(index));
   }
 
-  /** From now on no node below the path counts that is not younger than this. */
+  /**
+   * Marks a tree as removed. Stored nodes under `path` created at or before `index` are then
+   * ignored.
+   */
   putRemoval(index: number, path: ByteText): void {
     this.#store.put("kvorum", removalKey(index), latin1ToBytes(path));
   }
 
-  /** Its nodes are deleted. */
+  /** Deletes a removal marker after its nodes have been deleted. */
   deleteRemoval(index: number): void {
     this.#store.delete("kvorum", removalKey(index));
   }
@@ -104,7 +107,7 @@ export class KeyspaceRecords {
     this.#clear(REMOVAL_PREFIX, REMOVAL_PREFIX.slice(0, -1) + AFTER_SLASH);
   }
 
-  /** Deletes what is left of removed trees. */
+  /** Deletes the remaining nodes of removed trees. */
   finishRemovals(): void {
     if (this.#removals().size === 0) return;
     const paths: ByteText[] = [];
@@ -115,7 +118,7 @@ export class KeyspaceRecords {
     this.#clear(REMOVAL_PREFIX, REMOVAL_PREFIX.slice(0, -1) + AFTER_SLASH);
   }
 
-  /** A directory comes before what is in it. */
+  /** Visits the stored nodes, each directory before its contents. */
   scanNodes(visit: (path: ByteText, record: NodeRecord) => void): void {
     this.#scanStored((path, node, isRemoved) => {
       if (isRemoved) return;
@@ -140,7 +143,7 @@ export class KeyspaceRecords {
     });
   }
 
-  /** Index of the last removal of each path. */
+  /** Returns the index of the latest removal of each path. */
   #removals(): ReadonlyMap<ByteText, number> {
     const removals = new Map<ByteText, number>();
     const range = rangeOf(REMOVAL_PREFIX, REMOVAL_PREFIX.slice(0, -1) + AFTER_SLASH);
@@ -182,7 +185,10 @@ function removalKey(index: number): Uint8Array {
   return latin1ToBytes(REMOVAL_PREFIX + bytesToLatin1(encodeUint64(index)));
 }
 
-/** A directory that was made by a failed request has the index of the next change. */
+/**
+ * Whether a node belongs to a removed tree. A directory created by a failed request has the index
+ * of the next change.
+ */
 function isOfRemoved(
   path: ByteText,
   createdIndex: number,

@@ -1,7 +1,6 @@
 /**
- * Requests of the v2 API as they travel in the log: `etcdserverpb.Request`, the form that members
- * of releases up to 3.5 write and read. Which field makes which command is theirs too:
- * docs/spec/apply.md 3, and the v2 API, section 5.
+ * v2 API requests as log entries: `etcdserverpb.Request`, the format used by releases up to 3.5.
+ * Fields map to commands as in those releases: docs/spec/apply.md 3, and the v2 API, section 5.
  */
 
 import { bytesToLatin1, EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
@@ -17,9 +16,12 @@ import { KeyspaceError } from "./keyspace-error.ts";
 import type { KeyspaceEvent } from "./keyspace-event.ts";
 import { type ByteText, cleanPath, isBelow } from "./tree-node.ts";
 
-/** What a proposer fills in; what is left out is empty, false or zero. */
+/** A v2 request to propose. Omitted fields default to empty, false or zero. */
 export interface KeyspaceRequest {
-  /** What it may change: `/1`, the keys of users, unless it says `/2`. Not part of the entry. */
+  /**
+   * The subtree the request may change: `/1` (user keys, the default) or `/2`. Not part of the
+   * entry.
+   */
   readonly area?: typeof USER_ROOT | typeof ACCOUNTS_ROOT;
   readonly method: "PUT" | "POST" | "DELETE" | "SYNC";
   readonly path?: ByteText;
@@ -28,24 +30,24 @@ export interface KeyspaceRequest {
   readonly previousValue?: ByteText;
   readonly previousIndex?: bigint;
   readonly previousExists?: boolean;
-  /** Unix time in nanoseconds; 0: never. */
+  /** Unix time in nanoseconds, or 0 for no expiration. */
   readonly expiration?: bigint;
   readonly isRecursive?: boolean;
   readonly isRefresh?: boolean;
-  /** Of SYNC: everything that ends by then goes. */
+  /** For SYNC: nodes that expire by this time are removed. */
   readonly time?: bigint;
 }
 
-/** What carrying out a request gave; null for a SYNC. */
+/** The result of executing a request; null for SYNC. */
 export type KeyspaceOutcome = KeyspaceEvent | KeyspaceError | null;
 
-/** False where the path leads out of the part of the tree that the request may change. */
+/** Returns false if the path escapes the subtree that the request may change. */
 export function isInItsArea({ path = "", area = USER_ROOT }: KeyspaceRequest): boolean {
   const clean = cleanPath(path);
   return clean === area || isBelow(clean, area);
 }
 
-/** The entry's data: every scalar is written, as Go members do. */
+/** Encodes the entry data. Like Go members, writes every scalar field. */
 export function encodeKeyspaceRequest(id: bigint, request: KeyspaceRequest): Uint8Array {
   return v2pb.encodeRequest({
     ID: id,
@@ -63,7 +65,7 @@ export function encodeKeyspaceRequest(id: bigint, request: KeyspaceRequest): Uin
   });
 }
 
-/** Carries out a request of the log. Methods that change nothing give null. */
+/** Executes a request from the log. Returns null for methods that change nothing. */
 export function applyKeyspaceRequest(keyspace: Keyspace, request: v2pb.Request): KeyspaceOutcome {
   try {
     return carryOut(keyspace, request);
@@ -104,7 +106,7 @@ function carryOut(keyspace: Keyspace, request: v2pb.Request): KeyspaceEvent | nu
       keyspace.expire(request.Time);
       return null;
     default:
-      // QGET: a read that went through the log. Whoever wanted the answer has asked another member.
+      // QGET is a read ordered through the log. Its client is waiting on another member.
       return null;
   }
 }

@@ -1,7 +1,7 @@
 /**
- * Who waits for changes of which path. A watcher sees the events of its own path, of everything
- * below it if it is recursive, and the removal of a directory above it. Hidden nodes stay unseen
- * from above them.
+ * v2 watchers, indexed by path. A watcher receives events for its path, for all descendants if it
+ * is recursive, and for the removal of an ancestor directory. Hidden nodes are not visible to
+ * watchers on their ancestors.
  */
 
 import type { KeyspaceEvent } from "./keyspace-event.ts";
@@ -10,18 +10,18 @@ import { type ByteText, isBelow, type TreeNode, treeOf } from "./tree-node.ts";
 export interface KeyspaceWatch {
   readonly path: ByteText;
   readonly isRecursive: boolean;
-  /** Goes on after the first event. */
+  /** Whether the watch continues after the first event. */
   readonly isStream: boolean;
-  /** Called in the order of events, never for one below the index that was asked for. */
+  /** Called in event order, and never for an event before the requested index. */
   deliver(event: KeyspaceEvent): void;
-  /** Nothing more comes: what it has missed is not known. */
+  /** Called when the watch is closed because it may have missed events. */
   end(): void;
 }
 
 interface Watcher {
   readonly watch: KeyspaceWatch;
   readonly sinceIndex: number;
-  /** Removing a tree can reach a watcher on several ways. */
+  /** Prevents duplicates, because removing a tree can reach a watcher by several paths. */
   lastEvent: KeyspaceEvent | null;
 }
 
@@ -33,7 +33,10 @@ export class KeyspaceWatchers {
     return this.#count;
   }
 
-  /** Returns how to end it; it has ended by itself after its event where it is no stream. */
+  /**
+   * Registers a watch and returns a function that cancels it. A non-streaming watch is removed
+   * after its first event.
+   */
   add(watch: KeyspaceWatch, sinceIndex: number): () => void {
     const watcher: Watcher = { watch, sinceIndex, lastEvent: null };
     let watchers = this.#byPath.get(watch.path);
@@ -46,7 +49,7 @@ export class KeyspaceWatchers {
     return () => this.#remove(watcher);
   }
 
-  /** @param removed - the node that went with all below it, where the event removed one. */
+  /** @param removed - the root of the subtree that the event removed, if any. */
   notify(event: KeyspaceEvent, removed: TreeNode | null): void {
     if (this.#count === 0 || event.isRefresh) return;
     const { path } = event.node;
@@ -61,7 +64,7 @@ export class KeyspaceWatchers {
     this.#notifyAt(path, event, { isRemoved: false });
   }
 
-  /** Changes have passed that nobody can tell any more. */
+  /** Closes all watches, when changes they missed can no longer be delivered. */
   endAll(): void {
     const watchers = [...this.#byPath.values()].flatMap((some) => [...some]);
     this.#byPath.clear();
@@ -69,7 +72,7 @@ export class KeyspaceWatchers {
     for (const { watch } of watchers) watch.end();
   }
 
-  /** Events that came all at once, with a snapshot; ascending. */
+  /** Delivers the events received with a snapshot. `events` must be in ascending order. */
   catchUp(events: readonly KeyspaceEvent[]): void {
     const waiting = [...this.#byPath.values()].flatMap((watchers) => [...watchers]);
     for (const watcher of waiting) {
@@ -83,7 +86,10 @@ export class KeyspaceWatchers {
     }
   }
 
-  /** Watched nodes below this one. Looks through the tree or the watched paths, whichever are fewer. */
+  /**
+   * Returns the watched paths below `top`. Scans the subtree or the watched paths, whichever is
+   * smaller.
+   */
   #watchedBelow(top: TreeNode): readonly ByteText[] {
     if (top.children === null || top.children.size === 0) return [];
     const found: ByteText[] = [];
@@ -122,7 +128,7 @@ export class KeyspaceWatchers {
   }
 }
 
-/** Is there a node of this path below the top? */
+/** Whether a node with this path exists below `top`. */
 function isThere(path: ByteText, top: TreeNode): boolean {
   if (!isBelow(path, top.path)) return false;
   let node: TreeNode | undefined = top;
@@ -130,7 +136,7 @@ function isThere(path: ByteText, top: TreeNode): boolean {
   return node !== undefined;
 }
 
-/** Would a watcher get this event of the past? */
+/** Whether a historical event matches a watch. */
 export function isMeantFor(
   watch: Pick<KeyspaceWatch, "path" | "isRecursive">,
   event: KeyspaceEvent,
@@ -143,7 +149,7 @@ export function isMeantFor(
   return isRemoval && event.previous?.isDirectory === true && isBelow(watch.path, path);
 }
 
-/** Does a hidden part lie between the watched path and the key? */
+/** Whether there is a hidden path segment between the watched path and the key. */
 function isHiddenFrom(watched: ByteText, path: ByteText): boolean {
   return path.includes("/_", watched === "/" ? 0 : watched.length);
 }

@@ -1,11 +1,11 @@
 /**
- * The v2 keyspace: one tree of keys and directories, changed by entries of the log alone. Every
- * member carries them out in the same order and has the same tree, indexes included; nothing here
- * sees a clock. docs/spec/v2-api.md 1 to 7.
+ * The v2 store: a tree of keys and directories, changed only by log entries. Every member applies
+ * them in the same order and has the same tree and indexes. This module never reads a clock.
+ * docs/spec/v2-api.md 1 to 7.
  *
- * Each change takes the next index and leaves an event, also a refresh and a change of the cluster's
- * members, which etcd keeps in the same tree (`/0`); users' keys are below `/1`, the accounts of the
- * v2 API below `/2`. A failed request changes nothing.
+ * Each change consumes the next index and records an event. This includes refreshes and membership
+ * changes, which etcd keeps in the same tree under `/0`. User keys are under `/1` and v2 API
+ * accounts under `/2`. A failed request changes nothing.
  */
 
 import { EventHistory } from "./event-history.ts";
@@ -32,27 +32,30 @@ import { isRemoved, RemovedTrees } from "./removed-trees.ts";
 import { type ByteText, childPath, cleanPath, TreeNode, treeOf } from "./tree-node.ts";
 import { TreeSnapshot } from "./tree-snapshot.ts";
 
-/** Users' keys, and the accounts of the v2 API. */
+/** Root paths of user keys and of v2 API accounts. */
 export const USER_ROOT = "/1";
 export const ACCOUNTS_ROOT = "/2";
 
-/** Ends before 2000 are no TTL: clocks were not set. Nanoseconds. */
+/**
+ * Expirations before the year 2000 come from unset clocks and are treated as no TTL. In
+ * nanoseconds.
+ */
 const EARLIEST_EXPIRATION = 946_684_800_000_000_000n;
 const IN_ORDER_DIGITS = 20;
 
 export interface WriteOptions {
   readonly value: ByteText;
-  /** Unix time in nanoseconds; null: never. */
+  /** Unix time in nanoseconds, or null for no expiration. */
   readonly expiration: bigint | null;
-  /** Keeps the value and wakes no watcher. */
+  /** Whether to keep the value and not notify watchers. */
   readonly isRefresh: boolean;
 }
 
-/** Both must hold where both are given. */
+/** A compare condition. If both fields are set, both must match. */
 export interface Condition {
-  /** Empty: any. */
+  /** The expected value. Empty matches any value. */
   readonly previousValue: ByteText;
-  /** 0: any. */
+  /** The expected modified index. 0 matches any index. */
   readonly previousIndex: bigint;
 }
 
@@ -61,7 +64,7 @@ export class Keyspace {
   readonly #watchers = new KeyspaceWatchers();
   readonly #history = new EventHistory();
   readonly #expiring = new ExpiryQueue();
-  /** Of long listings that are being rendered. */
+  /** Snapshots held by long listings in progress. */
   readonly #snapshots = new Set<TreeSnapshot>();
   readonly #removed = new RemovedTrees();
   #records: KeyspaceRecords;
@@ -88,8 +91,9 @@ export class Keyspace {
   }
 
   /**
-   * Starts over with other records, as after a snapshot. Watchers stay where the history has all
-   * changes that this member did not see, and get them; otherwise they end, and ask again.
+   * Reloads from new records, for example after a snapshot. If the history covers all changes this
+   * member missed, watchers receive them. Otherwise the watches are closed and clients must watch
+   * again.
    */
   reload(records: KeyspaceRecords): void {
     const seenIndex = this.#index;
@@ -117,7 +121,9 @@ export class Keyspace {
     return this.#sizeBytes;
   }
 
-  /** By how much `sizeBytes` would change if the key were set, including missing directories. */
+  /**
+   * Returns how much `sizeBytes` would change if the key were set, including missing directories.
+   */
   growthOf(path: ByteText, value: ByteText): number {
     let node: TreeNode | undefined = this.#root;
     let growthBytes = 0;
@@ -136,14 +142,15 @@ export class Keyspace {
     return this.#watchers.count;
   }
 
-  /** When the first node ends, in Unix nanoseconds; null: none does. */
+  /** The earliest expiration in Unix nanoseconds, or null if no node has a TTL. */
   get nextExpiration(): bigint | null {
     return this.#expiring.first?.expiration ?? null;
   }
 
   /**
-   * Up to when the next entries should expire nodes, each a few, so that other work comes between
-   * them. None where nothing has ended at `now`; the last is `now` where they leave nothing behind.
+   * Returns the cutoff times for the next expiry entries. Each entry expires only a few nodes, so
+   * that other work can run in between. The result is empty if nothing has expired at `now`. The
+   * last cutoff is `now` if the entries cover all expired nodes.
    */
   nextExpiries(now: bigint): readonly bigint[] {
     const times: bigint[] = [];
@@ -158,26 +165,29 @@ export class Keyspace {
     return times;
   }
 
-  /** Removed trees have left records in the store. */
+  /** Whether the backend still holds records of removed trees. */
   get hasLeftovers(): boolean {
     return !this.#removed.isEmpty;
   }
 
-  /** Deletes some of them. No entry does: members may differ in what is left. */
+  /**
+   * Deletes up to `nodesCount` records of removed trees. This is not replicated, so members may
+   * differ in what remains.
+   */
   deleteLeftovers(nodesCount: number): void {
     this.#removed.take(
       nodesCount,
       (node) => {
         this.#expiring.remove(node);
         this.#sizeBytes -= node.sizeBytes;
-        // Another node may have its place, and its record, by now.
+        // A new node may have replaced this one and its record.
         if (this.#lookUp(node.path) === null) this.#records.deleteNode(node.path);
       },
       (index) => this.#records.deleteRemoval(index),
     );
   }
 
-  /** Keys and directories of users, all levels together. */
+  /** Number of user keys and directories at all levels. */
   get usersNodesCount(): number {
     let count = -1;
     for (const _node of treeOf(this.#root.children!.get(USER_ROOT.slice(1))!)) count++;
@@ -193,8 +203,9 @@ export class Keyspace {
   }
 
   /**
-   * The event of `get` as JSON, in pieces, where it is too long for one go; otherwise null. Shows the
-   * state at the first step, whatever changes before the last one: take that step at once.
+   * Renders the result of `get` as JSON in chunks. Returns null if the listing is short enough to
+   * render without yielding. The listing shows the state at the first step, regardless of later
+   * changes, so the caller must run that step immediately.
    */
   longListing(path: ByteText, options: LongListingOptions): Generator<void, void> | null {
     const node = this.#lookUp(cleanPath(path));
@@ -212,20 +223,21 @@ export class Keyspace {
     }
   }
 
-  /** The value of a key; null where there is none, or a directory. */
+  /** Returns the value of a key, or null if the path is missing or is a directory. */
   valueOf(path: ByteText): ByteText | null {
     const node = this.#lookUp(cleanPath(path));
     return node === null || node.isDirectory ? null : node.value;
   }
 
-  /** The names in a directory, ascending; none where there is no such directory. */
+  /** Returns the sorted names in a directory, or an empty list if there is no such directory. */
   namesIn(path: ByteText): readonly ByteText[] {
     return [...(this.#lookUp(cleanPath(path))?.children?.keys() ?? [])].sort();
   }
 
   /**
-   * Delivers what has happened since `sinceIndex` (0: nothing), then what comes. Returns how to end
-   * it. @throws KeyspaceError indexCleared.
+   * Delivers past events starting at `sinceIndex` (0 for none), then future events. Returns a
+   * function that cancels the watch.
+   * @throws KeyspaceError indexCleared.
    */
   watch(watch: KeyspaceWatch, sinceIndex: number): () => void {
     const from = sinceIndex === 0 ? this.#index + 1 : sinceIndex;
@@ -244,7 +256,7 @@ export class Keyspace {
 
   // Changes ----------------------------------------------------------------------------------
 
-  /** Creates or replaces a key; makes a directory, also in place of a key. */
+  /** Creates a key or directory, replacing any existing key. */
   set(path: ByteText, options: WriteOptions & { readonly isDirectory: boolean }): KeyspaceEvent {
     return this.#counted("sets", () => {
       const clean = cleanPath(path);
@@ -255,7 +267,10 @@ export class Keyspace {
     });
   }
 
-  /** Creates what must not exist; in order: a child of the path, named by its index. */
+  /**
+   * Creates a node that must not exist yet. With `isInOrder`, creates a child of `path` named after
+   * its index.
+   */
   create(
     path: ByteText,
     options: WriteOptions & { readonly isDirectory: boolean; readonly isInOrder: boolean },
@@ -266,7 +281,7 @@ export class Keyspace {
     });
   }
 
-  /** Changes value and TTL of a key, the TTL alone of a directory. */
+  /** Updates the value and TTL of a key, or only the TTL of a directory. */
   update(path: ByteText, options: WriteOptions): KeyspaceEvent {
     return this.#counted("updates", () => {
       const clean = this.#writable(path);
@@ -311,7 +326,7 @@ export class Keyspace {
     });
   }
 
-  /** Removes whatever ends by then (Unix nanoseconds, inclusive), the earliest first. */
+  /** Removes all nodes that expire at or before `until` (Unix nanoseconds), earliest first. */
   expire(until: bigint): void {
     for (;;) {
       const { first } = this.#expiring;
@@ -325,7 +340,7 @@ export class Keyspace {
     }
   }
 
-  /** A change of the cluster's members, kept elsewhere, takes its index and its place here. */
+  /** Consumes an index and records an event for a membership change, which is stored elsewhere. */
   noteInternalChange(action: "set" | "create" | "update" | "delete", path: ByteText): void {
     const index = this.#index + 1;
     const node: NodeView = {
@@ -341,9 +356,9 @@ export class Keyspace {
   }
 
   /**
-   * Before the first request of a user is carried out. A store from before there was a keyspace
-   * does not know how many indexes were taken; the entry's own index, the same on all members, is
-   * above them all.
+   * Synchronizes the index across members. Called before the first user request is executed. A
+   * backend created without a v2 store has no record of how many indexes were used. The log entry's
+   * index is higher than all of them and is the same on all members.
    */
   settle(entryIndex: number): void {
     if (this.#isSettled) return;
@@ -410,7 +425,7 @@ export class Keyspace {
         this.#sizeBytes += value.length - node.value.length;
         node.value = value;
       }
-      // A directory keeps its index for good; only the event tells the new one.
+      // A directory's index never changes. Only the event reports the new index.
       node.modifiedIndex = index;
     }
     this.#expiring.setExpiration(node, expiration);
@@ -456,7 +471,10 @@ export class Keyspace {
 
   // The tree ---------------------------------------------------------------------------------
 
-  /** @returns the clean path. @throws KeyspaceError rootReadOnly for the roots. */
+  /**
+   * @returns the normalized path.
+   * @throws KeyspaceError rootReadOnly for the root paths.
+   */
   #writable(path: ByteText): ByteText {
     const clean = cleanPath(path);
     if (READ_ONLY_PATHS.has(clean)) this.#fail("rootReadOnly", "/");
@@ -467,7 +485,10 @@ export class Keyspace {
     return this.#findOrNull(path) ?? this.#fail("keyNotFound", this.#missingPart(path));
   }
 
-  /** Null where it is missing. @throws KeyspaceError notADirectory. */
+  /**
+   * Returns null if the node does not exist.
+   * @throws KeyspaceError notADirectory.
+   */
   #findOrNull(path: ByteText): TreeNode | null {
     let node = this.#root;
     if (path === "/") return node;
@@ -480,7 +501,7 @@ export class Keyspace {
     return node;
   }
 
-  /** The first part of a path that does not exist. */
+  /** Returns the shortest prefix of `path` that does not exist. */
   #missingPart(path: ByteText): ByteText {
     let end = path.indexOf("/", 1);
     while (end !== -1 && this.#lookUp(path.slice(0, end)) !== null)
@@ -494,7 +515,7 @@ export class Keyspace {
     return node ?? null;
   }
 
-  /** Makes the directories that are missing. */
+  /** Returns the directory at `path`, creating missing directories. */
   #directoryAt(path: ByteText, index: number): TreeNode {
     let node = this.#root;
     for (const name of path.split("/")) {
@@ -537,7 +558,7 @@ export class Keyspace {
     node.parent!.children!.delete(node.name);
   }
 
-  /** Before the node or its list of children changes. */
+  /** Saves the node in open snapshots. Call before changing the node or its list of children. */
   #keep(node: TreeNode): void {
     if (this.#snapshots.size > 0) TreeSnapshot.keepIn(this.#snapshots, node);
   }

@@ -5,18 +5,21 @@ export const HISTORY_BYTES = 16 << 20;
 /** Approximate heap bytes of a key and of a directory, excluding the path and the value. */
 export const KEY_OVERHEAD_BYTES = 190;
 export const DIRECTORY_OVERHEAD_BYTES = 400;
-/** A listing with more nodes, or more chars of values, is rendered in pieces. */
+/** A listing with more nodes, or more value characters, is rendered in chunks. */
 export const SHORT_LISTING_NODES = 200;
 export const SHORT_LISTING_CHARS = 256 * 1024;
-/** Nodes that one step of a long listing renders: well below a millisecond. */
+/** Nodes rendered per step of a long listing. A step takes well under a millisecond. */
 export const LISTING_STEP_NODES = 50;
-/** Comparisons of paths that one step of a sorted listing makes. */
+/** Path comparisons per step of a sorted listing. */
 export const LISTING_STEP_COMPARISONS = 1000;
-/** Chars of JSON from which on they are a piece. */
+/** Number of buffered JSON characters at which a chunk is written. */
 export const LISTING_PIECE_CHARS = 32 * 1024;
-/** Nodes of a removed tree whose records go with the entry; those of a larger one go later. */
+/**
+ * Maximum size, in nodes, of a removed tree whose records are deleted by the entry itself. Larger
+ * trees are deleted later.
+ */
 export const REMOVED_AT_ONCE = 200;
-/** Nodes that end by one entry, as far as their leader can choose: well below a millisecond. */
+/** Nodes expired per entry, as far as the leader can control it. Takes well under a millisecond. */
 export const EXPIRIES_PER_ENTRY = 25;
-/** Nodes that end by the entries of one write to the disk. What is proposed behind them waits. */
+/** Nodes expired by the entries of one disk write. Later proposals wait for those entries. */
 export const EXPIRIES_AT_ONCE = 1000;

@@ -1,6 +1,6 @@
 /**
- * Listings of so many keys that rendering them in one go would hold up everybody else: the same JSON
- * as `eventJson` makes of a `get`, in pieces.
+ * Renders large listings in chunks, so that they do not block other requests. The JSON is the same
+ * as `eventJson` produces for a `get`.
  */
 
 import { slicedSort } from "../sliced-sort.ts";
@@ -18,7 +18,7 @@ import type { TreeSnapshot } from "./tree-snapshot.ts";
 
 export type LongListingOptions = ListingOptions &
   JsonOptions & {
-    /** Takes the next piece of the JSON. */
+    /** Receives the next chunk of JSON. */
     readonly write: (piece: string) => void;
   };
 
@@ -26,11 +26,14 @@ interface OpenDirectory {
   readonly view: NodeView;
   readonly children: readonly TreeNode[];
   next: number;
-  /** None of the children so far is shown. */
+  /** True until a child has been rendered. */
   isEmpty: boolean;
 }
 
-/** Looks at no more nodes than a short listing has. */
+/**
+ * Whether the listing needs chunking. Stops scanning as soon as it exceeds the short-listing
+ * limits.
+ */
 export function isLongListing(top: TreeNode, { isRecursive }: { isRecursive: boolean }): boolean {
   let nodesCount = 0;
   let charsCount = 0;
@@ -45,7 +48,7 @@ export function isLongListing(top: TreeNode, { isRecursive }: { isRecursive: boo
   return false;
 }
 
-/** Yields often, whether there is a piece or not. */
+/** Renders a listing. Yields frequently, whether or not a chunk was written. */
 export function* renderListing(
   top: TreeNode,
   snapshot: TreeSnapshot,

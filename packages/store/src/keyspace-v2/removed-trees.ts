@@ -1,7 +1,7 @@
 /**
- * Large trees that an entry removed: gone for every reader at once, while their records, of which
- * there can be any number, are deleted little by little. Until that is done the store says up to
- * which index what is below the path is no more (KeyspaceRecords).
+ * Large trees removed by a log entry. They disappear for readers immediately, but their records,
+ * which may be arbitrarily many, are deleted incrementally. Until then, a marker in the backend
+ * records the index up to which nodes under the path are removed (KeyspaceRecords).
  */
 
 import type { KeyspaceRecords } from "./keyspace-records.ts";
@@ -20,21 +20,21 @@ export class RemovedTrees {
     return this.#trees.length === 0;
   }
 
-  /** Takes no longer for a large tree. */
+  /** Whether the tree has more than REMOVED_AT_ONCE nodes. Runs in bounded time. */
   static isLarge(top: TreeNode): boolean {
     let count = 0;
     for (const _node of treeOf(top)) if (++count > REMOVED_AT_ONCE) return true;
     return false;
   }
 
-  /** @param index - of the removal */
+  /** @param index - the index of the removal. */
   add(top: TreeNode, index: number, records: KeyspaceRecords): void {
     top.isRemoved = true;
     records.putRemoval(index, top.path);
     this.#trees.push({ index, rest: treeOf(top) });
   }
 
-  /** The next nodes of the oldest tree; `finish` is called behind the last. */
+  /** Visits up to `count` more nodes of the oldest tree. Calls `finish` after its last node. */
   take(count: number, visit: (node: TreeNode) => void, finish: (index: number) => void): void {
     const tree = this.#trees[0];
     if (tree === undefined) return;
@@ -54,7 +54,7 @@ export class RemovedTrees {
   }
 }
 
-/** Was the node, or a directory above it, removed with a large tree? */
+/** Whether the node or one of its ancestors was removed as a large tree. */
 export function isRemoved(node: TreeNode): boolean {
   for (let next: TreeNode | null = node; next !== null; next = next.parent) {
     if (next.isRemoved) return true;

@@ -1,16 +1,16 @@
 /**
- * The nodes of the v2 keyspace, and paths in it. A node is a key with a value or a directory, never
- * both. Paths and values are byte texts, one char a byte: they need not be UTF-8, and their order
- * is the order of bytes.
+ * Nodes and paths of the v2 store. A node is either a key with a value or a directory. Paths and
+ * values are byte strings (one character per byte), so they need not be UTF-8 and they sort in byte
+ * order.
  */
 
 import { DIRECTORY_OVERHEAD_BYTES, KEY_OVERHEAD_BYTES } from "./limits.ts";
 
-/** Text of chars below 0x100, each one byte. */
+/** A byte string: each character is below 0x100 and represents one byte. */
 export type ByteText = string;
 
 export class TreeNode {
-  /** Absolute and clean, the root of the users' keys (`/1`) included. */
+  /** The normalized absolute path, including the user root (`/1`). */
   readonly path: ByteText;
   /** Null for the root. */
   readonly parent: TreeNode | null;
@@ -20,11 +20,14 @@ export class TreeNode {
   modifiedIndex: number;
   /** Empty for a directory. */
   value: ByteText;
-  /** Unix time in nanoseconds; null: never. Changed by the expiry queue's owner alone. */
+  /**
+   * Unix time in nanoseconds, or null for no expiration. Only the owner of the expiry queue changes
+   * it.
+   */
   expiration: bigint | null = null;
-  /** Place in the expiry queue; -1: not in it. */
+  /** Position in the expiry queue, or -1 if not queued. */
   queuePosition = -1;
-  /** The top of a large tree that was taken out as a whole (removed-trees.ts). */
+  /** Whether this is the root of a large removed tree (removed-trees.ts). */
   isRemoved = false;
 
   constructor(options: {
@@ -53,12 +56,12 @@ export class TreeNode {
     return overheadBytes + this.path.length + this.value.length;
   }
 
-  /** The last part of the path. */
+  /** The last path segment. */
   get name(): ByteText {
     return this.path.slice(this.path.lastIndexOf("/") + 1);
   }
 
-  /** Left out of listings, and of what watchers above it see. */
+  /** Hidden nodes are omitted from listings and are not visible to watchers on their ancestors. */
   get isHidden(): boolean {
     return this.path.charCodeAt(this.path.lastIndexOf("/") + 1) === UNDERSCORE;
   }
@@ -66,7 +69,7 @@ export class TreeNode {
 
 const UNDERSCORE = 0x5f;
 
-/** The node and everything below it, a directory before what is in it. */
+/** Yields the node and all its descendants in pre-order. */
 export function* treeOf(top: TreeNode): Generator<TreeNode, void> {
   yield top;
   const open = top.children === null ? [] : [top.children.values()];
@@ -81,7 +84,7 @@ export function* treeOf(top: TreeNode): Generator<TreeNode, void> {
   }
 }
 
-/** Absolute, without empty parts, `.` and `..`, and without a slash at the end. */
+/** Normalizes a path: absolute, with no empty, `.` or `..` segments and no trailing slash. */
 export function cleanPath(path: ByteText): ByteText {
   const parts: ByteText[] = [];
   for (const part of path.split("/")) {
@@ -96,7 +99,7 @@ export function childPath(parent: ByteText, name: ByteText): ByteText {
   return parent === "/" ? `/${name}` : `${parent}/${name}`;
 }
 
-/** Is `path` below `directory`, at any depth? */
+/** Whether `path` is a descendant of `directory`. */
 export function isBelow(path: ByteText, directory: ByteText): boolean {
   if (directory === "/") return path.length > 1;
   return (

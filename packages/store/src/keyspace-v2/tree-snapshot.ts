@@ -1,6 +1,6 @@
 /**
- * The tree as it is when the snapshot opens, for a reader that takes its time. Whoever changes a node
- * says so first, and the snapshot keeps what the node was; until then it holds nothing.
+ * A copy-on-write snapshot of the tree, for slow readers. Writers call `keepIn` before changing a
+ * node, which saves the node's old state. The snapshot holds nothing until then.
  */
 
 import { type NodeView, viewOf } from "./keyspace-event.ts";
@@ -19,17 +19,17 @@ export class TreeSnapshot {
     return this.#kept.get(node)?.view ?? viewOf(node);
   }
 
-  /** In the order of creation; none for a key. */
+  /** Returns the children in creation order. Empty for a key. */
   childrenOf(node: TreeNode): readonly TreeNode[] {
     return this.#kept.get(node)?.children ?? currentChildrenOf(node);
   }
 
-  /** Before value, TTL, index or children of the node change. */
+  /** Saves the node in each snapshot. Call before its value, TTL, index or children change. */
   static keepIn(snapshots: Iterable<TreeSnapshot>, node: TreeNode): void {
     let kept: KeptNode | null = null;
     for (const snapshot of snapshots) {
       if (snapshot.#kept.has(node)) continue;
-      // One copy for all: a directory can be large.
+      // All snapshots share one copy, because a directory can be large.
       kept ??= { view: viewOf(node), children: currentChildrenOf(node) };
       snapshot.#kept.set(node, kept);
     }

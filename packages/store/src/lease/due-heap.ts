@@ -1,6 +1,6 @@
 /**
- * Rows by the time at which each is due, the earliest first: a binary heap over typed arrays. Each
- * row is in the heap once or not at all; its time can be changed in place.
+ * A binary min-heap of rows ordered by due time, backed by typed arrays. Each row appears at most
+ * once, and its time can be updated in place.
  */
 
 const ABSENT = -1;
@@ -26,12 +26,12 @@ export class DueHeap {
     return this.#size === 0 ? -1 : this.#rows[0]!;
   }
 
-  /** When the first row is due; Infinity where there is none. */
+  /** The earliest due time, or Infinity if the heap is empty. */
   get firstDueMs(): number {
     return this.#size === 0 ? Number.POSITIVE_INFINITY : this.#dueMs[this.#rows[0]!]!;
   }
 
-  /** Puts the row in, or moves it to another time. */
+  /** Inserts the row or updates its due time. */
   set(row: number, dueMs: number): void {
     if (row >= this.#positions.length) this.#grow(row + 1);
     let position = this.#positions[row]!;
@@ -47,7 +47,7 @@ export class DueHeap {
     else this.#sink(row, position);
   }
 
-  /** Takes the row out; without effect where it is not in. */
+  /** Removes the row if it is present. */
   remove(row: number): void {
     if (row >= this.#positions.length) return;
     const position = this.#positions[row]!;
@@ -59,7 +59,7 @@ export class DueHeap {
     this.#sink(last, this.#positions[last]!);
   }
 
-  /** Makes room for so many rows now, which spares `set` large copies. */
+  /** Preallocates capacity for `rows` rows, to avoid large copies in `set`. */
   reserve(rows: number): void {
     if (rows > this.#positions.length) this.#grow(rows);
   }

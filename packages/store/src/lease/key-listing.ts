@@ -1,11 +1,13 @@
-/** The keys of one lease at one moment, listed in steps while keys come and go. */
+/**
+ * A point-in-time listing of a lease's keys, built incrementally while keys are added and removed.
+ */
 
 import type { LeasedKeys } from "./leased-keys.ts";
 
 export class KeyListing {
-  /** The set that changes meanwhile; who changes it calls `changing` before. */
+  /** The live key set. Writers must call `changing` before modifying it. */
   readonly keys: LeasedKeys;
-  /** Of the keys that changed since the beginning: whether they were there then. */
+  /** For each key changed since the listing started, whether it was present at the start. */
   readonly #before = new Map<string, boolean>();
   #isSeen = false;
 
@@ -17,7 +19,7 @@ export class KeyListing {
     if (!this.#isSeen && !this.#before.has(key)) this.#before.set(key, this.keys.has(key));
   }
 
-  /** In any order. */
+  /** Lists the keys in unspecified order. */
   *list(stepKeys: number): Generator<void, readonly string[]> {
     const before = this.#before;
     const seen: string[] = [];
@@ -25,7 +27,7 @@ export class KeyListing {
       seen.push(key);
       if (seen.length % stepKeys === 0) yield;
     }
-    // From here on nothing that changes matters.
+    // Later changes no longer affect the result.
     this.#isSeen = true;
     const keys: string[] = [];
     let steps = 0;

@@ -1,13 +1,15 @@
 /**
- * The ids of all leases in order, as they were at the first step: what comes between two steps
- * changes nothing of it.
+ * Lists all lease ids in order, as of the first step. Changes between steps do not affect the
+ * result.
  */
 
 import { slicedSort } from "../sliced-sort.ts";
 import { LIST_STEP_ROWS } from "./lease-limits.ts";
 import type { LeaseRows } from "./lease-table.ts";
 
-/** @param endMs - by row: those that end first come first. Null: in ascending order of the ids. */
+/**
+ * @param endMs - expiry time by row, to sort by earliest expiry. If null, sorts by ascending id.
+ */
 export function* idsInOrder(
   leases: LeaseRows,
   endMs: Float64Array | null,

@@ -1,22 +1,22 @@
 /**
- * From lease id to a small row number, packed: open addressing over typed arrays, so that a
- * million leases are a handful of arrays to the garbage collector. Rows are dense from 0, reused
- * after `remove`, and stay put while the lease lives; whoever keeps something for each lease
- * keeps it in an array indexed by row.
+ * Maps lease ids to small row numbers. Uses open addressing over typed arrays, so that a million
+ * leases are only a few objects to the garbage collector. Rows are dense from 0, are reused after
+ * `remove`, and are stable for the lifetime of the lease. Callers store per-lease data in arrays
+ * indexed by row.
  *
- * Ids are any 64-bit integers but are compared as signed ones.
+ * Ids are arbitrary 64-bit integers, compared as signed.
  */
 
 import { assert } from "@kvorum/base";
 
 const INITIAL_ROWS = 64;
-/** In buckets: nothing here, and nothing here any more. Occupied ones hold row + 1. */
+/** Bucket markers: empty, and vacated (a tombstone). An occupied bucket holds row + 1. */
 const EMPTY = 0;
 const MOVED = -1;
-/** Old buckets that each change of the table empties, so that none takes the time for all. */
+/** Old buckets rehashed per table change, so that no single change pays for the whole resize. */
 const MOVED_PER_CHANGE = 256;
 
-/** Rows of a table at one moment: the halves of the ids, and which rows are in use. */
+/** A snapshot of the table's rows: the two halves of each id, and which rows are in use. */
 export interface LeaseRows {
   readonly high: Int32Array;
   readonly low: Uint32Array;
@@ -28,10 +28,13 @@ export class LeaseTable {
   #low = new Int32Array(INITIAL_ROWS);
   /** Power of two, at most half full. */
   #buckets = new Int32Array(INITIAL_ROWS * 2);
-  /** Those before the last growth, as long as some rows are found only there; and which are emptied. */
+  /**
+   * The buckets from before the last resize, kept until rehashing completes, and the number
+   * rehashed so far.
+   */
   #oldBuckets: Int32Array | null = null;
   #movedCount = 0;
-  /** Rows given back, a stack in an array as long as the rows. */
+  /** Stack of freed rows. */
   #freeRows: number[] = [];
   #rowsUsed = 0;
   #isLive = new Uint8Array(INITIAL_ROWS);
@@ -52,7 +55,7 @@ export class LeaseTable {
     return this.#rowsUsed;
   }
 
-  /** Rows that arrays beside this table must have room for. */
+  /** The required length of arrays indexed by row. */
   get capacity(): number {
     return this.#high.length;
   }
@@ -82,7 +85,7 @@ export class LeaseTable {
     }
   }
 
-  /** A row for a lease that is not in the table. May raise `capacity`. */
+  /** Allocates a row for a lease that is not in the table. May increase `capacity`. */
   add(id: bigint): number {
     let row = this.#freeRows.pop();
     if (row === undefined) {
@@ -111,7 +114,7 @@ export class LeaseTable {
       }
       hole = (hole + 1) & mask;
     }
-    // Move back those that only stood further on because this bucket was taken.
+    // Backward-shift deletion: move back entries that were displaced past this bucket.
     for (let next = (hole + 1) & mask; buckets[next] !== EMPTY; next = (next + 1) & mask) {
       const other = buckets[next]! - 1;
       const home = this.#home(other);
@@ -173,7 +176,7 @@ export class LeaseTable {
     this.#buckets = new Int32Array(rows * 2);
   }
 
-  /** Puts some rows where they belong since the last growth. */
+  /** Rehashes a few entries from the old buckets. */
   #moveSome(): void {
     const old = this.#oldBuckets;
     if (old === null) return;
@@ -192,8 +195,8 @@ export class LeaseTable {
 }
 
 /**
- * Clients choose ids freely: the seed comes in before the first half, and a product between the
- * halves, so that ids which meet under one seed part under another.
+ * Clients choose ids freely. The seed is mixed in with the first half and a multiplication
+ * separates the halves, so that ids that collide under one seed do not collide under another.
  */
 function hash(seed: number, high: number, low: number): number {
   let h = Math.imul(high ^ seed, 0x85ebca6b);

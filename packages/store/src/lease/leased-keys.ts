@@ -1,28 +1,29 @@
 /**
- * The keys of a lease that has several. Whether all of them lie in what a user may read or write is
- * asked by every put to the lease and every keep-alive of it, and seldom takes a look at each.
+ * The keys of a lease that has more than one. Every put to the lease and every keep-alive checks
+ * whether all keys are within the user's permissions, so that check usually avoids visiting each
+ * key.
  *
- * Many keys are spread over several sets: a set copies all that it has whenever it doubles, which holds the
- * event loop for 0.1 s at a million.
+ * Large key sets are sharded, because a Set copies its contents whenever it doubles, which blocks
+ * the event loop for 0.1 s at a million keys.
  */
 
-/** Latin1 strings; the permissions of a user are such ranges. */
+/** Ranges of latin1 keys, such as a user's permissions. */
 export interface KeyRanges {
   containsKey(key: string): boolean;
   contains(span: { readonly begin: string; readonly end: string }): boolean;
 }
 
-/** Keys from which on there are several sets, and how many; a power of two. */
+/** The key count at which the set is sharded, and the number of shards (a power of two). */
 export const SPREAD_FROM_KEYS = 8192;
 const SETS = 256;
 
 export class LeasedKeys {
   size = 0;
   #sets: readonly Set<string>[] = [new Set()];
-  /** No key lies before or behind them; some that did may be gone. */
+  /** Lower and upper bounds of all keys. Not tightened when keys are deleted. */
   #lowest = "";
   #highest = "";
-  /** Every key lies in them. */
+  /** Cached ranges known to contain every key. */
   #surrounding: KeyRanges | null = null;
 
   has(key: string): boolean {
@@ -44,10 +45,14 @@ export class LeasedKeys {
     if (this.#setOf(key).delete(key)) this.size--;
   }
 
-  /** In any order. Keys that come or go meanwhile may be given or not; all others are, once each. */
+  /**
+   * Iterates in unspecified order. Keys added or removed during iteration may or may not be
+   * yielded; all others are yielded exactly once.
+   */
   *[Symbol.iterator](): Generator<string, void> {
     for (const set of this.#sets) {
-      // What is added to a set comes behind all others, and there might be no end to it.
+      // A Set also iterates over keys added during iteration, so bound the loop to ensure that it
+      // terminates.
       let left = set.size;
       for (const key of set) {
         if (left-- === 0) break;
@@ -56,7 +61,7 @@ export class LeasedKeys {
     }
   }
 
-  /** @param ranges - an object whose answers never change */
+  /** @param ranges - must be immutable, because the result is cached by identity. */
   areIn(ranges: KeyRanges): boolean {
     if (this.#surrounding === ranges) return true;
     if (!ranges.contains({ begin: this.#lowest, end: `${this.#highest}\0` })) {
@@ -66,7 +71,7 @@ export class LeasedKeys {
     return true;
   }
 
-  /** The one set stays as it is, for those who are going through it. */
+  /** Shards the keys. The original set is left intact for iterators in progress. */
   #spread(keys: ReadonlySet<string>): void {
     this.#sets = Array.from({ length: SETS }, () => new Set());
     for (const key of keys) this.#setOf(key).add(key);

@@ -1,17 +1,17 @@
 /**
- * Leases: which exist, which keys hang on them, and, on the leader alone, when they end.
+ * Tracks leases, their attached keys and, on the leader only, their expiry times.
  *
  * Existence, granted TTL and remaining TTL (checkpoints) are replicated: they change only through
- * `apply` and live in bucket `lease`. Times are not: a member that is not the primary lets no
- * lease end; one that becomes primary restarts them all. A lease never ends before its TTL has
- * passed on the monotonic clock since it was granted or renewed, nor does this class end one: it
- * names those whose time is over, and the log revokes them.
+ * `apply` and are stored in bucket `lease`. Expiry times are not. Leases never expire on a member
+ * that is not the primary, and a new primary restarts them all. A lease never expires before its
+ * TTL has elapsed on the monotonic clock since its grant or last renewal. This class only reports
+ * expired leases; they are revoked through the log.
  *
- * Which key hangs on which lease is told by `mvcc`, at run time and when it rebuilds its index;
- * nothing of that is stored here. A lease with one key holds the key's string itself.
+ * `mvcc` reports key attachments at run time and when it rebuilds its index, so they are not
+ * persisted here. A lease with a single key holds the key string directly.
  *
- * Time comes in as `nowMs` (monotonic). Rows of typed arrays, not objects, so a million leases are
- * about 60 MB and a handful of objects. docs/spec/api.md 5; docs/spec/apply.md 5.4.
+ * Callers pass in monotonic time as `nowMs`. Leases are rows in typed arrays rather than objects,
+ * so a million take about 60 MB and a few objects. docs/spec/api.md 5; docs/spec/apply.md 5.4.
  * Limits: lease-limits.ts.
  */
 
@@ -43,9 +43,10 @@ import { packKeys } from "./packed-keys.ts";
 import { EndSpread } from "./spread.ts";
 
 /**
- * What a keep-alive comes to. A number: renewed, with that many seconds (the full granted TTL).
- * "expired": its time is over and the revoke is on its way; ask `whenSettled`. "not primary": ask
- * the leader.
+ * The result of a keep-alive.
+ * - A number: the lease was renewed for that many seconds (the full granted TTL).
+ * - "expired": the lease has expired and its revoke is pending. Wait with `whenSettled`.
+ * - "not primary": the request must go to the leader.
  */
 export type RenewOutcome = number | "unknown" | "expired" | "not primary";
 
@@ -55,16 +56,17 @@ export interface TimeToLive {
   readonly remainingSeconds: number;
 }
 
-/** Figures under etcd's lease metrics. */
+/** Values for etcd's lease metrics. */
 export interface LeaseCounters {
   readonly leasesCount: number;
   readonly grantedTotal: number;
   readonly revokedTotal: number;
   readonly renewedTotal: number;
-  /** Handed out as expired for the first time. */
+  /** Leases reported as expired, excluding retries. */
   readonly expiredTotal: number;
   /**
-   * Granted TTLs in seconds: count for upper bounds 1, 2, 4 ... 2^23, and beyond; not cumulative.
+   * Histogram of granted TTLs in seconds, with upper bounds 1, 2, 4 ... 2^23 and an overflow
+   * bucket. Not cumulative.
    */
   readonly ttlBuckets: readonly number[];
   readonly ttlSumSeconds: number;
@@ -72,14 +74,15 @@ export interface LeaseCounters {
 
 export interface LessorOptions {
   readonly backend: Backend;
-  /** Lowest TTL; shorter ones are raised to it, stored ones too. */
+  /** Minimum TTL. Shorter TTLs, including stored ones, are raised to it. */
   readonly minTtlSeconds: number;
   /**
-   * Write down what remains of every long lease each five minutes. In any case that is done for
-   * leases that were not renewed for half of their life, which a healthy one never comes to.
+   * Whether to checkpoint the remaining TTL of every long lease every five minutes. Regardless of
+   * this option, a lease is checkpointed if it has not been renewed for half its TTL, which never
+   * happens to a healthy lease.
    */
   readonly hasCheckpoints?: boolean;
-  /** Any 32-bit number, different for each start: keeps chosen ids from colliding. */
+  /** A 32-bit number that differs on each startup, so that clients cannot choose colliding ids. */
   readonly hashSeed?: number;
 }
 
@@ -93,28 +96,31 @@ export class Lessor implements LeaseCommands {
   readonly #hasCheckpoints: boolean;
   readonly #hashSeed: number;
   #isPrimary = false;
-  /** Stands for the time from the start of a promotion to the demotion; null elsewhere. */
+  /** Identifies the period from the start of a promotion until demotion; null otherwise. */
   #leadership: symbol | null = null;
 
   #table: LeaseTable;
-  // By row of the table.
+  // Indexed by table row.
   #ttlSeconds = new Float64Array(INITIAL_ROWS);
   #remainingSeconds = new Float64Array(INITIAL_ROWS);
-  /** Infinity while not primary, and until a promotion has come to the lease. */
+  /** Expiry times. Infinity while not primary, and until a promotion reaches the lease. */
   #endMs = new Float64Array(INITIAL_ROWS);
-  /** 1: a checkpoint is on its way through the log. */
+  /** 1 if a checkpoint has been proposed but not yet applied. */
   #isCheckpointing = new Uint8Array(INITIAL_ROWS);
-  /** Nothing, the one key, or a set of several. */
+  /** Attached keys: none, a single key, or a set. */
   #keys: (string | LeasedKeys | undefined)[] = [];
-  /** Under way. */
+  /** Key listings in progress. */
   readonly #listings = new Set<KeyListing>();
 
-  /** When to hand out a lease as expired: its end, or the next try. As `#endMs`. */
+  /**
+   * When to report each lease as expired: its expiry time or the next retry. Like `#endMs`, only
+   * set on the primary.
+   */
   readonly #ends = new DueHeap(INITIAL_ROWS);
   readonly #checkpoints = new DueHeap(INITIAL_ROWS);
-  /** Leases with `#remainingSeconds`. */
+  /** Number of leases with a nonzero `#remainingSeconds`. */
   #rememberedCount = 0;
-  /** Where `takeForgotten` goes on. */
+  /** The row at which `takeForgotten` resumes. */
   #forgottenRow = 0;
   readonly #settled = new Map<bigint, (() => void)[]>();
 
@@ -125,7 +131,7 @@ export class Lessor implements LeaseCommands {
   #ttlSumSeconds = 0;
   readonly #ttlBuckets: number[] = new Array<number>(TTL_BUCKETS).fill(0);
 
-  /** @throws CorruptionError where a stored lease cannot be read. */
+  /** @throws CorruptionError if a stored lease cannot be decoded. */
   constructor(options: LessorOptions) {
     assert(options.minTtlSeconds >= 1, "the lowest TTL is below one second");
     this.#backend = options.backend;
@@ -153,8 +159,8 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Starts over from what a backend holds, as after a snapshot was installed: no keys attached,
-   * not primary.
+   * Reloads the leases from `backend`, for example after a snapshot is installed. Afterwards no
+   * keys are attached and the lessor is not primary.
    */
   reload(backend: Backend): void {
     this.#backend = backend;
@@ -197,7 +203,7 @@ export class Lessor implements LeaseCommands {
     return typeof keys === "string" ? [keys] : [...keys].sort();
   }
 
-  /** Do all keys of the lease, if it has any, lie in the ranges? These must never change. */
+  /** Whether all of the lease's keys, if any, are within `ranges`, which must be immutable. */
   areKeysIn(id: bigint, ranges: KeyRanges): boolean {
     const keys = this.#keys[this.#table.find(id)];
     if (keys === undefined) return true;
@@ -223,8 +229,9 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * The keys at the moment of the first step, packed (packed-keys.ts), while the lease may change:
-   * in byte order where one step is enough, else in any. Null where there is no such lease.
+   * Returns the lease's keys as of the first step, packed (packed-keys.ts). The lease may change
+   * between steps. Keys are in byte order if one step suffices, and unordered otherwise. Returns
+   * null if the lease does not exist.
    */
   *packedKeysOf(id: bigint, stepKeys: number): Generator<void, Uint8Array | null> {
     const row = this.#table.find(id);
@@ -302,18 +309,18 @@ export class Lessor implements LeaseCommands {
 
   // On the primary ---------------------------------------------------------------------------
 
-  /** `promoteInSteps`, all at once. */
+  /** Runs `promoteInSteps` to completion without yielding. */
   promote(options: { nowMs: number; extendMs: number }): void {
     finishSteps(this.promoteInSteps(options));
   }
 
   /**
-   * The member leads: every lease starts again with what remained at its last checkpoint, else
-   * with its TTL, plus `extendMs` (one election timeout). Where many leases would end together
-   * they are spread; none ends earlier for it.
+   * Makes this member the primary. Every lease restarts with the remaining TTL of its last
+   * checkpoint, or else its full TTL, plus `extendMs` (one election timeout). If many leases would
+   * expire together, their expiries are spread out, never to an earlier time.
    *
-   * The member is primary after the last step. Leases may come and go between two steps; those
-   * granted meanwhile run from their grant. A demotion ends the promotion.
+   * The member is primary after the last step. Leases may be granted and revoked between steps; new
+   * leases run from their grant. A demotion aborts the promotion.
    */
   *promoteInSteps(
     { nowMs, extendMs }: { nowMs: number; extendMs: number },
@@ -329,7 +336,10 @@ export class Lessor implements LeaseCommands {
     this.#isPrimary = true;
   }
 
-  /** The member no longer leads: no lease ends here. Whoever waits for a revoke is called. */
+  /**
+   * Stops expiring leases because this member is no longer the leader. Calls all `whenSettled`
+   * callbacks.
+   */
   demote(): void {
     this.#isPrimary = false;
     this.#leadership = null;
@@ -341,8 +351,9 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Restarts the lease with its full TTL. Not replicated. Where `hasCheckpoint` is true before,
-   * a checkpoint of 0 must go through the log too, or the next leader would shorten the lease.
+   * Restarts the lease with its full TTL. Not replicated. If `hasCheckpoint` was true before the
+   * call, the caller must also propose a checkpoint of 0, or the next leader would shorten the
+   * lease.
    */
   renew(id: bigint, nowMs: number): RenewOutcome {
     if (!this.#isPrimary) return "not primary";
@@ -355,13 +366,13 @@ export class Lessor implements LeaseCommands {
     return ttlSeconds;
   }
 
-  /** A checkpoint holds less than the full TTL for this lease, or is about to. */
+  /** Whether the lease has a stored or pending checkpoint of less than its full TTL. */
   hasCheckpoint(id: bigint): boolean {
     const row = this.#table.find(id);
     return row >= 0 && (this.#remainingSeconds[row]! > 0 || this.#isCheckpointing[row] === 1);
   }
 
-  /** Null where the lease is unknown. On other members than the primary all of it remains. */
+  /** Returns null if the lease is unknown. The remaining time counts down only on the primary. */
   timeToLive(id: bigint, nowMs: number): TimeToLive | null {
     const row = this.#table.find(id);
     if (row < 0) return null;
@@ -372,14 +383,14 @@ export class Lessor implements LeaseCommands {
     return { grantedTtlSeconds, remainingSeconds };
   }
 
-  /** `listInSteps`, all at once. */
+  /** Runs `listInSteps` to completion without yielding. */
   list(): bigint[] {
     return Array.from(finishSteps(this.listInSteps()));
   }
 
   /**
-   * All ids at the moment of the first step: on the primary those that end first come first,
-   * elsewhere ascending.
+   * Lists all lease ids as of the first step, sorted by expiry on the primary and by id on other
+   * members.
    */
   *listInSteps(): Generator<void, BigInt64Array> {
     const endMs = this.#isPrimary ? this.#endMs.slice(0, this.#table.rowsEnd) : null;
@@ -387,8 +398,8 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Leases whose time is over, up to a limit, for the log to revoke. One that is still there after
-   * the request timeout is handed out again. Empty on other members than the primary.
+   * Returns a limited number of expired leases to revoke through the log. A lease that still exists
+   * after the request timeout is returned again. Empty unless this member is the primary.
    */
   takeExpired(nowMs: number): bigint[] {
     const expired: bigint[] = [];
@@ -403,20 +414,20 @@ export class Lessor implements LeaseCommands {
     return expired;
   }
 
-  /** The lease is there and its time is over. False on other members than the primary. */
+  /** Whether the lease exists and has expired. False unless this member is the primary. */
   isExpired(id: bigint, nowMs: number): boolean {
     const row = this.#table.find(id);
     return this.#isPrimary && row >= 0 && this.#endMs[row]! <= nowMs;
   }
 
-  /** When `takeExpired` will have something; Infinity where no lease ends. */
+  /** When `takeExpired` will next return a lease, or Infinity if no lease will expire. */
   get nextExpiryMs(): number {
     return this.#isPrimary ? this.#ends.firstDueMs : Number.POSITIVE_INFINITY;
   }
 
   /**
-   * Remaining times to write into the log now, at most one entry's worth. The next leader starts
-   * from them, so a lease does not live on for ever because members come and go.
+   * Returns the checkpoints due to be proposed, at most one entry's worth. The next leader starts
+   * from them, so that repeated leader changes cannot keep a lease alive forever.
    */
   takeCheckpoints(nowMs: number): etcdserverpb.LeaseCheckpoint[] {
     const due: etcdserverpb.LeaseCheckpoint[] = [];
@@ -431,7 +442,7 @@ export class Lessor implements LeaseCommands {
     return due;
   }
 
-  /** The same for all leases at the end of a leadership. */
+  /** Returns checkpoints for all leases, to propose when leadership ends. */
   takeLastCheckpoints(nowMs: number): etcdserverpb.LeaseCheckpoint[] {
     const last: etcdserverpb.LeaseCheckpoint[] = [];
     if (!this.#isPrimary) return last;
@@ -443,15 +454,15 @@ export class Lessor implements LeaseCommands {
     return last;
   }
 
-  /** Whether `takeCheckpoints` or `takeForgotten` may have something. */
+  /** Whether `takeCheckpoints` or `takeForgotten` may return any checkpoints. */
   hasCheckpointsToWrite(nowMs: number): boolean {
     return this.#isPrimary && (this.#rememberedCount > 0 || this.#checkpoints.firstDueMs <= nowMs);
   }
 
   /**
-   * Checkpoints of 0 for leases that have another one, at most one entry's worth: the next call goes
-   * on behind them, and comes back to those that are still there. For a cluster with members whose
-   * renewals leave checkpoints as they are, so that a later leader would end renewed leases.
+   * Returns checkpoints of 0 for leases with a nonzero checkpoint, at most one entry's worth. The
+   * next call resumes after them and eventually wraps around. Needed if some members do not clear
+   * checkpoints on renewal, because a later leader would then expire renewed leases.
    */
   takeForgotten(): etcdserverpb.LeaseCheckpoint[] {
     const forgotten: etcdserverpb.LeaseCheckpoint[] = [];
@@ -468,7 +479,7 @@ export class Lessor implements LeaseCommands {
   }
 
   #addCheckpoint(due: etcdserverpb.LeaseCheckpoint[], row: number, nowMs: number): void {
-    // Rounded up: a lease must not end early for a checkpoint.
+    // Round up, so that a checkpoint never makes a lease expire early.
     const remainingTTL = Math.ceil((this.#endMs[row]! - nowMs) / 1000);
     if (remainingTTL <= 0 || remainingTTL >= this.#ttlSeconds[row]!) return;
     due.push({ ID: this.#table.id(row), remainingTTL });
@@ -476,8 +487,9 @@ export class Lessor implements LeaseCommands {
   }
 
   /**
-   * Calls back once, when the lease is gone or this member is no longer primary; at once where
-   * that is so already. For keep-alives of a lease whose revoke is on its way.
+   * Calls `callback` once, when the lease is removed or this member is no longer primary. Calls it
+   * synchronously if that is already the case. Used for keep-alives of a lease whose revoke is
+   * pending.
    */
   whenSettled(id: bigint, callback: () => void): void {
     if (!this.#isPrimary || !this.exists(id)) {
@@ -541,7 +553,7 @@ export class Lessor implements LeaseCommands {
     const spread = isSpread ? new EndSpread(SPREAD_ENDS_PER_SECOND) : null;
     for (let row = 0; row < this.#table.rowsEnd; row++) {
       if (row > 0 && row % stepRows === 0) yield;
-      // One that was granted since the first step runs already.
+      // A lease granted since the first step is already running.
       if (!this.#table.isLive(row) || this.#endMs[row] !== Number.POSITIVE_INFINITY) continue;
       const ttlSeconds = this.#remainingSeconds[row]! || this.#ttlSeconds[row]!;
       const second = spread === null ? ttlSeconds : spread.take(ttlSeconds);

@@ -1,6 +1,6 @@
 /**
- * Keys of a lease as the answer to LeaseTimeToLive has them: fields `keys`, one behind the other.
- * They go through members in this form, because hundreds of thousands of arrays are a burden.
+ * A lease's keys encoded as in a LeaseTimeToLive response: consecutive `keys` fields. Members pass
+ * them in this format to avoid allocating hundreds of thousands of arrays.
  */
 
 import { EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
@@ -9,7 +9,7 @@ import { lengthDelimited, Reader, Writer } from "@kvorum/proto";
 /** Tag of `LeaseTimeToLiveResponse.keys`. */
 const KEYS = 0x2a;
 
-/** In steps of `stepKeys`. */
+/** Encodes the keys, yielding after every `stepKeys` keys. */
 export function* packKeys(keys: readonly string[], stepKeys: number): Generator<void, Uint8Array> {
   if (keys.length === 0) return EMPTY_BYTES;
   let size = 0;
@@ -26,7 +26,10 @@ export function* packKeys(keys: readonly string[], stepKeys: number): Generator<
   return writer.finish();
 }
 
-/** In steps of `stepKeys`; each key is a view. @throws DecodeError */
+/**
+ * Visits each key as a view into `packed`, yielding after every `stepKeys` keys.
+ * @throws DecodeError
+ */
 export function* visitPackedKeys(
   packed: Uint8Array,
   stepKeys: number,

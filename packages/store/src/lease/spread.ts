@@ -1,27 +1,35 @@
 /**
- * Spreads lease ends that would come too close together, after a leader change restarted all
- * leases at once: no second takes more than a given number, the overflow moves into later ones. An
- * end is only ever moved to later.
+ * Spreads out lease expiries after a leader change has restarted all leases at the same time. Each
+ * second holds a limited number of expiries, and the overflow moves to later seconds. An expiry is
+ * never moved earlier.
  *
- * Seconds that are a multiple of `SECONDS` apart share their room, so memory and the time of one
- * step are bounded whatever the times to live; for that a lease may end later than it had to.
+ * Seconds that are a multiple of `SECONDS` apart share a slot, which bounds memory and the time per
+ * step for any TTL. As a result, a lease may expire later than necessary.
  */
 
-/** Power of two, at most 2^16: 18 hours. Far more leases fit in than a member can hold. */
+/**
+ * A power of two, at most 2^16 (18 hours). The slots fit far more leases than a member can hold.
+ */
 const SECONDS = 65_536;
 const MASK = SECONDS - 1;
 
 export class EndSpread {
   readonly #endsPerSecond: number;
   readonly #taken = new Uint16Array(SECONDS);
-  /** 0 for a second that has room; for a full one, how far on to look: all between are full. */
+  /**
+   * 0 for a slot with free capacity. For a full slot, the distance to skip; all slots in between
+   * are full.
+   */
   readonly #skips = new Uint16Array(SECONDS);
 
   constructor(endsPerSecond: number) {
     this.#endsPerSecond = endsPerSecond;
   }
 
-  /** Takes room for one end in the first second from `asked` on that has some; gives that second. */
+  /**
+   * Reserves one expiry in the first second at or after `asked` that has capacity, and returns that
+   * second.
+   */
   take(asked: number): number {
     const place = this.#placeFrom(asked & MASK);
     if (++this.#taken[place]! === this.#endsPerSecond) this.#skips[place] = 1;
@@ -32,7 +40,7 @@ export class EndSpread {
     const skips = this.#skips;
     let place = first;
     while (skips[place] !== 0) {
-      // The next search along this way is half as long.
+      // Path halving shortens the next search.
       skips[place]! += skips[(place + skips[place]!) & MASK]!;
       place = (place + skips[place]!) & MASK;
     }

@@ -1,10 +1,10 @@
 /**
- * The outside of a log entry's InternalRaftRequest, read in place: which request it carries, where
- * its bytes lie, and for whom (docs/spec/apply.md 1 and 2). The request inside is
- * decoded by whoever applies it; a put is never decoded into an object at all.
+ * Parses the envelope of a log entry's InternalRaftRequest in place: the request type, its byte
+ * range and the caller (docs/spec/apply.md 1 and 2). The inner request is decoded when it is
+ * applied; a put is never decoded into an object.
  *
- * A bare v2 Request, written by releases up to 3.5, is told apart by its field 2: a method name,
- * which no InternalRaftRequest has there.
+ * A bare v2 Request, written by releases up to 3.5, is recognized by the method name in field 2,
+ * which no InternalRaftRequest has.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -16,7 +16,10 @@ const ID_TAG = 8;
 const V2_METHOD_TAG = 18;
 const V2_METHODS: ReadonlySet<string> = new Set(["PUT", "POST", "DELETE", "QGET", "SYNC"]);
 
-/** Who sent a request, as the entry says; revision 0 and no name while auth is off. */
+/**
+ * The sender of a request, as recorded in the entry. Revision 0 and an empty name if auth is
+ * disabled.
+ */
 export interface Caller {
   readonly username: string;
   readonly authRevision: number;
@@ -24,36 +27,36 @@ export interface Caller {
 
 const NO_CALLER: Caller = { username: "", authRevision: 0 };
 
-/** Reused from entry to entry: what it says is valid until the next `parse`. */
+/** A reusable entry parser. Its fields are valid until the next `parse`. */
 export class EntryParser {
   bytes: Uint8Array = new Uint8Array(0);
-  /** The entry is a bare v2 Request; nothing else is set then. */
+  /** Whether the entry is a bare v2 Request. If so, no other field is set. */
   isV2 = false;
-  /** The request that the entry carries, by its field number; 0 if none. */
+  /** Field number of the entry's request, or 0 if there is none. */
   field = 0;
   bodyStart = 0;
   bodyEnd = 0;
   caller: Caller = NO_CALLER;
   readonly #idWords: Uint32Array = new Uint32Array(2);
   readonly #id: BigUint64Array = new BigUint64Array(this.#idWords.buffer);
-  /** What the last header with a caller said behind its id, and who that was. */
+  /** Cache of the last header with a caller: its bytes after the id, and the decoded caller. */
   #callerBytes: Uint8Array = new Uint8Array(0);
   #lastCaller: Caller = NO_CALLER;
   #position = 0;
   #low = 0;
   #high = 0;
 
-  /** The request's id: field 1 if it is there, else the header's. */
+  /** The request id: field 1 if present, otherwise the header's id. */
   get requestId(): bigint {
     return this.#id[0]!;
   }
 
-  /** The bytes of the request inside. */
+  /** The encoded inner request. */
   get body(): Uint8Array {
     return this.bytes.subarray(this.bodyStart, this.bodyEnd);
   }
 
-  /** @throws DecodeError on bytes that are neither form, or carry more than one request. */
+  /** @throws DecodeError if the bytes are in neither format or contain more than one request. */
   parse(bytes: Uint8Array): void {
     this.bytes = bytes;
     this.isV2 = false;
@@ -114,7 +117,8 @@ export class EntryParser {
       this.#varint(end);
       const callerStart = this.#position;
       this.#position = after;
-      // Without auth a header is one id and nothing else; with it, callers repeat.
+      // Fast path: without auth the header holds only the id, and with auth the caller often
+      // repeats.
       const isKnown = callerStart === end || this.#isLastCaller(callerStart, end);
       if (isKnown) {
         this.#idWords[0] = this.#low;
@@ -125,7 +129,7 @@ export class EntryParser {
       const low = this.#low;
       const high = this.#high;
       const caller = this.#decodeHeader(start, end);
-      // A second id behind the first would be the one that counts: never kept.
+      // A second id field would override the first, so such a header is never cached.
       if (caller === NO_CALLER || this.#idWords[0] !== low || this.#idWords[1] !== high) return;
       this.#callerBytes = bytes.slice(callerStart, end);
       this.#lastCaller = caller;
@@ -134,7 +138,7 @@ export class EntryParser {
     this.#decodeHeader(start, end);
   }
 
-  /** Sets id and caller from any form of header; the caller. */
+  /** Decodes any header, sets the id and caller, and returns the caller. */
   #decodeHeader(start: number, end: number): Caller {
     const header = etcdserverpb.decodeRequestHeader(this.bytes.subarray(start, end));
     this.#id[0] = header.ID;
@@ -186,9 +190,9 @@ const IGNORE_VALUE = 0x28;
 const IGNORE_LEASE = 0x30;
 
 /**
- * Reads the PutRequest in `bytes[start, end)` into `put`, which then points into `bytes`. The last
- * of repeated fields counts, as always in protobuf.
- * @throws DecodeError on bytes that are no PutRequest.
+ * Parses the PutRequest in `bytes[start, end)` into `put`, which then points into `bytes`. As usual
+ * in protobuf, the last occurrence of a field takes precedence.
+ * @throws DecodeError if the bytes are not a valid PutRequest.
  */
 export function parsePut(bytes: Uint8Array, start: number, end: number, put: PutFields): void {
   put.keyBytes = put.valueBytes = bytes;
@@ -199,11 +203,11 @@ export function parsePut(bytes: Uint8Array, start: number, end: number, put: Put
   while (position < end) {
     const tag = bytes[position]!;
     if (tag !== KEY && tag !== VALUE) {
-      // Short messages end here; what else a put may say is rare enough for the general reader.
+      // Most puts have only a key and a value. Other fields are rare enough for the generic reader.
       parsePutRest(bytes, position, end, put);
       return;
     }
-    // Lengths up to 2^28 fit four bytes; longer messages are refused far from here.
+    // Lengths up to 2^28 fit in four bytes. Longer messages are rejected elsewhere.
     let length = 0;
     let shift = 0;
     for (;;) {

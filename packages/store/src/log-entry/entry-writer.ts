@@ -1,7 +1,7 @@
 /**
- * The data of a log entry: an InternalRaftRequest that carries the client's own request bytes as
- * they came, and its header (id, and while auth is on the caller). docs/spec/apply.md 2. Bytes
- * travel; the request is never encoded again.
+ * Builds log entry data: an InternalRaftRequest containing the client's request bytes unchanged,
+ * plus a header (the id and, if auth is enabled, the caller). docs/spec/apply.md 2. The request is
+ * never re-encoded.
  */
 
 import { etcdserverpb, varintSize } from "@kvorum/proto";
@@ -11,16 +11,16 @@ import { HEADER_FIELD } from "./request-fields.ts";
 /** 0xa2 0x06: field 100, length-delimited. 0x08: its field 1, a varint. */
 const HEADER_FIELD_SIZE = 4;
 const ID_SIZE_MAX = 10;
-/** Two tags, a length of one byte, a revision of five. */
+/** Two tags, a one-byte length and a five-byte revision. */
 const CALLER_OVERHEAD_MAX = 8;
-/** With this and an id, the header's length is a single byte. */
+/** Maximum caller size for which the header's length, including the id, fits in one byte. */
 const SHORT_CALLER_MAX = 108;
 /** A tag and a length, five bytes each at most. */
 const PART_OVERHEAD_MAX = 10;
 
 /**
- * Builds the entry data; a fresh array that shares no memory with `request`.
- * The id is given in its two parts (see RequestIds); `caller` is null where there is none.
+ * Builds the entry data in a new array that shares no memory with `request`. The id is passed in
+ * two parts (see RequestIds). `caller` is null if there is none.
  */
 export function wrapRequest(
   field: number,
@@ -48,14 +48,14 @@ export function wrapRequest(
   return data.subarray(0, position);
 }
 
-/** Bytes of the header's fields 2 and 3; Infinity where the short form cannot hold them. */
+/** Returns the size of header fields 2 and 3, or Infinity if they do not fit the short encoding. */
 function callerSize({ username, authRevision }: Caller): number {
   // One char is at most three bytes.
   if (username.length > SHORT_CALLER_MAX / 3 || authRevision >= 2 ** 31) return Infinity;
   return Buffer.byteLength(username) + CALLER_OVERHEAD_MAX;
 }
 
-/** The rarer form: the lengths of header and name take more than a byte each. */
+/** Slow path for headers and names whose lengths may need more than one byte. */
 function wrapForCaller(
   field: number,
   request: Uint8Array,

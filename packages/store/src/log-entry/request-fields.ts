@@ -1,6 +1,6 @@
 /**
- * The requests that a log entry can carry, by their field numbers in InternalRaftRequest: the one
- * table for those who write entries, read them, or name them in metrics.
+ * The InternalRaftRequest field numbers of the requests that a log entry can carry. Shared by the
+ * entry writer, the parser and metrics.
  */
 
 export const RequestField = {
@@ -20,7 +20,7 @@ export const RequestField = {
   DOWNGRADE_VERSION_TEST: 9900,
 } as const;
 
-/** Those of the Auth service, from ENABLE to ROLE_REVOKE_PERMISSION. */
+/** Field numbers of Auth service requests, from ENABLE to ROLE_REVOKE_PERMISSION. */
 export const AuthField = {
   ENABLE: 1000,
   DISABLE: 1011,
@@ -41,10 +41,10 @@ export const AuthField = {
   ROLE_REVOKE_PERMISSION: 1204,
 } as const;
 
-/** Id and caller; it accompanies every request. */
+/** Field number of the header (id and caller) that accompanies every request. */
 export const HEADER_FIELD = 100;
 
-/** What metrics call the requests; those of the Auth service have no name there. */
+/** Request names used in metrics. Auth service requests have none. */
 export const operationNames: { readonly [field: number]: string } = {
   [RequestField.PUT]: "Put",
   [RequestField.DELETE_RANGE]: "DeleteRange",

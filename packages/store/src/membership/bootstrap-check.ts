@@ -1,11 +1,11 @@
 /**
- * Whether the list of --initial-cluster agrees with the member that it is to start, or whose data
- * it is to restore. The texts are etcd's. docs/spec/etcd-command.md 6.4.
+ * Checks that --initial-cluster is consistent with the member being started or restored. Error
+ * messages match etcd's. docs/spec/etcd-command.md 6.4.
  */
 
 import { quoteText } from "@kvorum/base";
 
-/** A peer URL with what its comparison needs. */
+/** A peer URL, split into the parts needed for comparison. */
 export interface PeerUrl {
   readonly scheme: string;
   /** Without port and without the brackets of an IPv6 address. */
@@ -15,23 +15,26 @@ export interface PeerUrl {
   readonly text: string;
 }
 
-/** Peer URLs by member name, sorted by text. */
+/** Peer URLs by member name, sorted as strings. */
 export type PeerUrlsByName = ReadonlyMap<string, readonly PeerUrl[]>;
 
-/** The address of a host name; rejects when there is none, with a text for the operator. */
+/** Resolves a host name to an address. On failure, rejects with a message for the operator. */
 export type ResolveHost = (hostname: string) => Promise<string>;
 
 export interface BootstrapIdentity {
   readonly name: string;
-  /** A member that joins was announced to the cluster, whatever it advertises now. */
+  /**
+   * A joining member has already been added to the cluster, so its advertised URLs are not checked.
+   */
   readonly state: "new" | "existing";
   readonly peerUrls: readonly PeerUrl[];
   readonly cluster: PeerUrlsByName;
 }
 
 /**
- * Why this member cannot bootstrap or join with this list, or null. Only asked when there is no
- * data yet. `resolveHost` is used only where names differ as text.
+ * Returns the reason this member cannot bootstrap or join with this initial cluster, or null.
+ * Called only if the member has no data yet. `resolveHost` is used only if the URLs differ as
+ * strings.
  */
 export async function bootstrapRefusal(
   identity: BootstrapIdentity,
@@ -91,8 +94,8 @@ async function advertisedMismatch(
 }
 
 /**
- * The first difference between two sets of URLs that is left when host names are replaced by
- * addresses; null where there is none. Both sorted by text.
+ * Describes the first difference between two sets of URLs after resolving host names, or returns
+ * null if they match. Both sets must be sorted as strings.
  */
 export async function urlsDifference(
   first: readonly PeerUrl[],
@@ -158,7 +161,7 @@ function quoteList(urls: readonly PeerUrl[]): string {
   return `[${urls.map((url) => quoteText(url.text)).join(" ")}]`;
 }
 
-/** The list as etcd prints it: `name=url` pairs in order. */
+/** Formats the initial cluster as etcd does: sorted `name=url` pairs. */
 export function formatPeerUrls(cluster: PeerUrlsByName): string {
   const pairs: string[] = [];
   for (const [name, urls] of cluster) {
@@ -171,7 +174,10 @@ function joined(urls: readonly PeerUrl[]): string {
   return urls.map((url) => url.text).join(",");
 }
 
-/** No host name consists of digits and dots alone, or has a colon. */
+/**
+ * Whether `hostname` is an IP address. A host name never has a colon or consists only of digits and
+ * dots.
+ */
 function isAddress(hostname: string): boolean {
   return /^[\d.]+$/.test(hostname) || hostname.includes(":");
 }

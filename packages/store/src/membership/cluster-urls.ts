@@ -1,13 +1,13 @@
 /**
- * URLs of members and lists of them, as texts: they are compared, hashed and stored as texts, so
- * nothing here normalises more than Go's parser does (blanks around, case of the scheme). The
- * error texts are etcd's. Resolving names is not done here. docs/spec/api.md 6;
- * docs/spec/etcd-command.md 1 and 6.
+ * Parses member URLs and URL lists. URLs are compared, hashed and stored as strings, so they are
+ * normalized no further than Go's parser does (surrounding whitespace, scheme case). Error messages
+ * match etcd's. Host names are not resolved here. docs/spec/api.md 6; docs/spec/etcd-command.md 1
+ * and 6.
  */
 
 import { compareBytes, utf8ToBytes } from "@kvorum/base";
 
-/** A text that is no list of member URLs. */
+/** The input is not a valid list of member URLs. */
 export class UrlError extends Error {
   override readonly name = "UrlError";
 }
@@ -25,7 +25,10 @@ export function parseMemberUrls(texts: readonly string[]): readonly string[] {
   return texts.map(parseMemberUrl).sort(compareTexts);
 }
 
-/** One URL, as it is stored. @throws UrlError */
+/**
+ * Validates one URL and returns it in its stored format.
+ * @throws UrlError
+ */
 export function parseMemberUrl(text: string): string {
   const trimmed = text.trim();
   const { scheme, rest } = splitScheme(trimmed);
@@ -49,9 +52,8 @@ export function parseMemberUrl(text: string): string {
 }
 
 /**
- * The value of the flag --initial-cluster, `name=url,name=url`, where a name may come more than
- * once: by name, the URLs in byte order.
- *
+ * Parses the value of --initial-cluster, `name=url,name=url`, in which a name may repeat. Returns
+ * each name's URLs in byte order.
  * @throws UrlError
  */
 export function parseInitialCluster(text: string): ReadonlyMap<string, readonly string[]> {
@@ -70,7 +72,7 @@ export function parseInitialCluster(text: string): ReadonlyMap<string, readonly 
   return result;
 }
 
-/** The inverse: `name=url` for each URL, in order of the texts. */
+/** The inverse of `parseInitialCluster`: sorted `name=url` pairs, one per URL. */
 export function formatInitialCluster(urlsByName: ReadonlyMap<string, readonly string[]>): string {
   const pairs: string[] = [];
   for (const [name, urls] of urlsByName) for (const url of urls) pairs.push(`${name}=${url}`);
@@ -91,7 +93,7 @@ export function duplicateUrl(
   return undefined;
 }
 
-/** Byte order of UTF-8, which Go sorts strings by. */
+/** Compares strings in UTF-8 byte order, as Go does. */
 function compareTexts(a: string, b: string): number {
   return compareBytes(utf8ToBytes(a), utf8ToBytes(b));
 }
@@ -113,7 +115,7 @@ function splitScheme(url: string): { scheme: string; rest: string } {
   return { scheme: "", rest: url };
 }
 
-/** What Go's parser refuses in a host before anyone looks for the port. */
+/** Rejects hosts that Go's URL parser rejects, before the host:port check. */
 function checkHost(url: string, host: string): void {
   const parseError = (reason: string) => new UrlError(`parse ${quoted(url)}: ${reason}`);
   const bad = /[\s<>"\\^`{|}]/.exec(host);
@@ -127,7 +129,10 @@ function checkHost(url: string, host: string): void {
   }
 }
 
-/** What Go's net.SplitHostPort takes: one colon outside of brackets, or an address in brackets. */
+/**
+ * Whether Go's net.SplitHostPort accepts `host`: exactly one colon outside brackets, optionally
+ * after a bracketed address.
+ */
 function isHostPort(host: string): boolean {
   return /^\[[^[\]]*\]:[^[\]:]*$/.test(host) || /^[^[\]:]*:[^[\]:]*$/.test(host);
 }

@@ -1,8 +1,8 @@
-/** Cluster versions as members decide them: major and minor, the patch always 0. */
+/** Cluster versions have a major and a minor version. The patch version is always 0. */
 
 import { formatVersion, type MinorVersion, parseVersion } from "@kvorum/base";
 
-/** Null for a text that no cluster has decided. */
+/** Returns null if `text` is not a valid cluster version. */
 export function clusterVersionOf(text: string): MinorVersion | null {
   const version = parseVersion(text);
   return version !== null && formatVersion(version) === text ? version : null;

@@ -1,6 +1,6 @@
 /**
- * Ids that members derive from configuration alone, so that all of them agree without talking.
- * docs/spec/apply.md 8. SHA-1 comes in as a port; it is a name, not a defence.
+ * Derives ids from configuration alone, so that all members agree without communicating.
+ * docs/spec/apply.md 8. The SHA-1 function is injected, and is used for naming, not security.
  */
 
 import { assert, compareBytes, concatBytes, utf8ToBytes } from "@kvorum/base";
@@ -9,8 +9,9 @@ import { assert, compareBytes, concatBytes, utf8ToBytes } from "@kvorum/base";
 export type Sha1 = (bytes: Uint8Array) => Uint8Array;
 
 /**
- * The id of a member: of one named at bootstrap from its peer URLs and the cluster token; of one
- * added later from its peer URLs and the second of the request, with no token.
+ * Derives a member id. An initial member's id depends on its peer URLs and the cluster token. The
+ * id of a member added later depends on its peer URLs and the request time in seconds, without a
+ * token.
  */
 export function deriveMemberId(
   origin: { readonly peerUrls: readonly string[] } & (
@@ -25,7 +26,7 @@ export function deriveMemberId(
   return firstEightBytes(sha1(concatBytes([...urls, utf8ToBytes(tail)])));
 }
 
-/** The id of a cluster from the ids of the members that it is bootstrapped with. */
+/** Derives the cluster id from the ids of the initial members. */
 export function deriveClusterId(memberIds: readonly bigint[], sha1: Sha1): bigint {
   const ascending = [...memberIds].sort((a, b) => (a < b ? -1 : a > b ? 1 : 0));
   return firstEightBytes(sha1(concatBytes(ascending.map(bigEndian))));

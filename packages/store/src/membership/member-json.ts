@@ -1,10 +1,10 @@
 /**
- * Members as text: the records of bucket `members`, and the context of a ConfChange. The bytes are
- * those of a Go member. docs/spec/disk-format.md 6.2; docs/spec/apply.md 4.1.
+ * JSON encoding of members, used in bucket `members` and in the context of a ConfChange. The bytes
+ * match those of a Go member. docs/spec/disk-format.md 6.2; docs/spec/apply.md 4.1.
  *
- *   { "id", "peerURLs" (null where empty), "isLearner", "name", "clientURLs", "isPromote" }
+ *   { "id", "peerURLs" (null if empty), "isLearner", "name", "clientURLs", "isPromote" }
  *
- * in this order; the last four are left out where false or empty.
+ * Fields appear in this order. The last four are omitted if false or empty.
  */
 
 import { bytesToUtf8, utf8ToBytes } from "@kvorum/base";
@@ -17,13 +17,13 @@ import {
   parseJson,
 } from "../json-text.ts";
 
-/** One member of the cluster. Never changed: a change makes a new one. */
+/** A cluster member. Immutable: each change creates a new object. */
 export interface Member {
   readonly id: bigint;
-  /** Empty until the member has started and published itself. */
+  /** Empty until the member has started and published its attributes. */
   readonly name: string;
   readonly peerUrls: readonly string[];
-  /** Empty until the member has started and published itself. */
+  /** Empty until the member has started and published its attributes. */
   readonly clientUrls: readonly string[];
   readonly isLearner: boolean;
 }
@@ -31,7 +31,7 @@ export interface Member {
 /** The context of a ConfChange that adds, promotes or updates a member. */
 export interface ConfChangeContext {
   readonly member: Member;
-  /** Of an AddNode: makes a voter of the learner; nothing but the id counts then. */
+  /** For AddNode: promotes the learner to a voter. Only the member's id is then used. */
   readonly isPromote: boolean;
 }
 
@@ -40,7 +40,7 @@ export function memberIdText(id: bigint): string {
   return BigInt.asUintN(64, id).toString(16);
 }
 
-/** The inverse of memberIdText; undefined for other text. */
+/** The inverse of memberIdText. Returns undefined for invalid input. */
 export function parseMemberId(text: string): bigint | undefined {
   return /^[0-9a-f]{1,16}$/.test(text) ? BigInt(`0x${text}`) : undefined;
 }
@@ -55,7 +55,10 @@ export function encodeConfChangeContext(context: ConfChangeContext): Uint8Array 
   );
 }
 
-/** @throws JsonError. Fields that are missing or null are empty. */
+/**
+ * Decodes a member. Missing or null fields are treated as empty.
+ * @throws JsonError.
+ */
 export function decodeMember(bytes: Uint8Array): Member {
   return memberOf(objectOf(parseJson(bytesToUtf8(bytes)), "member"));
 }
@@ -76,7 +79,10 @@ export function attributesText(member: Member): string {
   return `{${attributeFields(member)}}`;
 }
 
-/** @throws JsonError. What attributesText and raftAttributesText write, in one object or two. */
+/**
+ * Decodes the output of attributesText, raftAttributesText, or both combined in one object.
+ * @throws JsonError.
+ */
 export function decodeAttributes(text: string): Omit<Member, "id"> {
   const { id: _, ...attributes } = memberOf(objectOf(parseJson(text), "member attributes"));
   return attributes;

@@ -1,13 +1,13 @@
 /**
- * Who is in the cluster: members, those removed for good, the cluster version and a downgrade in
- * progress. All of it is replicated and changes only through `apply`; it lives in the buckets
- * `members`, `members_removed` and `cluster`.
+ * Cluster membership: current members, permanently removed members, the cluster version and any
+ * downgrade in progress. This state is replicated, changes only through `apply`, and is stored in
+ * buckets `members`, `members_removed` and `cluster`.
  *
- * `checkConfChange` gives the same verdict on every member, since it looks at nothing but this
- * state and the change. Changes that are not persistent are replays of entries whose effect the
- * stored state may hold already: they must not undo what later entries did.
+ * `checkConfChange` returns the same result on every member, because it depends only on this state
+ * and the change. Non-persistent changes are replays of entries that the stored state may already
+ * include, and must not undo later entries.
  *
- * Not here: raft's own configuration, who is connected, checks before proposing (strict
+ * This module does not cover raft's configuration, peer connectivity or pre-proposal checks (strict
  * reconfiguration: reconfiguration.ts). docs/spec/apply.md 3.1, 4.1, 7; docs/spec/disk-format.md 6.
  */
 
@@ -36,7 +36,7 @@ import {
 } from "./member-json.ts";
 import type { MembershipState } from "./snapshot-tree.ts";
 
-/** Learners that a cluster may have at once, unless the flag says otherwise. */
+/** Maximum number of learners in a cluster, unless overridden by the flag. */
 export const DEFAULT_MAX_LEARNERS = 1;
 
 const VERSION_KEY = utf8ToBytes("clusterVersion");
@@ -48,7 +48,7 @@ const REMOVED = utf8ToBytes("removed");
 const { ConfChangeAddNode, ConfChangeAddLearnerNode, ConfChangeRemoveNode, ConfChangeUpdateNode } =
   raftpb.ConfChangeType;
 
-/** The rows that membership lives in. */
+/** The backend operations needed to store membership. */
 export type MembershipRows = Pick<Backend, "get" | "put" | "delete" | "scan">;
 
 export interface MembersOptions {
@@ -61,21 +61,21 @@ export class Members implements MembershipCommands {
   readonly #maxLearners: number;
   readonly #members = new Map<bigint, Member>();
   readonly #removed = new Set<bigint>();
-  /** All members by id; null after a change, until someone asks. */
+  /** Cached list of members sorted by id. Reset to null on each change. */
   #sorted: readonly Member[] | null = null;
   #clusterVersion: string | null = null;
   #refusedVersion: string | null = null;
   /** Target version of the downgrade in progress. */
   #downgradeTarget: string | null = null;
 
-  /** @throws CorruptionError where a stored record cannot be read. */
+  /** @throws CorruptionError if a stored record cannot be decoded. */
   constructor(options: MembersOptions) {
     this.#backend = options.backend;
     this.#maxLearners = options.maxLearners ?? DEFAULT_MAX_LEARNERS;
     this.#restore();
   }
 
-  /** Every member, ascending by id. The list is never changed; a change makes a new one. */
+  /** All members, sorted by id. The list is immutable: each change creates a new one. */
   get list(): readonly Member[] {
     this.#sorted ??= [...this.#members.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
     return this.#sorted;
@@ -85,12 +85,12 @@ export class Members implements MembershipCommands {
     return this.#members.get(id);
   }
 
-  /** An id that was removed never comes back. */
+  /** Whether the id was removed. Removed ids are never reused. */
   isRemoved(id: bigint): boolean {
     return this.#removed.has(id);
   }
 
-  /** Ascending. */
+  /** The ids of removed members, in ascending order. */
   get removedIds(): readonly bigint[] {
     return [...this.#removed].sort((a, b) => (a < b ? -1 : 1));
   }
@@ -99,17 +99,17 @@ export class Members implements MembershipCommands {
     return this.#clusterVersion;
   }
 
-  /** A stored cluster version that no cluster decides, and that was left out; mostly null. */
+  /** The stored cluster version if it was invalid and therefore ignored. Normally null. */
   get refusedVersion(): string | null {
     return this.#refusedVersion;
   }
 
-  /** Full semver text of the version that the cluster is going down to, or null. */
+  /** The target of the downgrade in progress as a full semver string, or null. */
   get downgradeTarget(): string | null {
     return this.#downgradeTarget;
   }
 
-  /** Starts over from what a backend holds, as after a snapshot was installed. */
+  /** Reloads the membership from `backend`, for example after a snapshot is installed. */
   reload(backend: MembershipRows): void {
     this.#backend = backend;
     this.#members.clear();
@@ -121,8 +121,9 @@ export class Members implements MembershipCommands {
   }
 
   /**
-   * Replaces everything, stored records included: when a data directory is taken over whose
-   * membership is authoritative elsewhere, and when a cluster is restored from a saved snapshot.
+   * Replaces the entire membership, including stored records. Used when importing a data directory
+   * whose authoritative membership is stored elsewhere, and when restoring a cluster from a
+   * snapshot.
    */
   replace(state: MembershipState): void {
     for (const member of this.list) this.#delete("members", member.id);
@@ -137,13 +138,14 @@ export class Members implements MembershipCommands {
     this.#sorted = null;
     if (state.clusterVersion !== null) this.setClusterVersion(state.clusterVersion);
     else {
-      // One that is left over, as etcd 3.4 leaves it in a restored database, was decided by others.
+      // Delete any stale version, which etcd 3.4 leaves in a restored database. Other members
+      // decided it.
       this.#clusterVersion = null;
       this.#backend.delete("cluster", VERSION_KEY);
     }
   }
 
-  /** @throws CorruptionError where the context is not what a member wrote. */
+  /** @throws CorruptionError if the change's context is malformed. */
   checkConfChange(change: raftpb.ConfChange): RequestError | null {
     const id = change.nodeId;
     if (this.#removed.has(id)) return new RequestError("MemberNotFound");
@@ -240,7 +242,7 @@ export class Members implements MembershipCommands {
     this.#backend.delete(bucket, idKey(id));
   }
 
-  /** One of the URLs belongs to a member other than `id`. Compared as texts. */
+  /** Whether any of the URLs belongs to a member other than `id`. URLs are compared as strings. */
   #hasPeerUrl(urls: readonly string[], id: bigint): boolean {
     for (const member of this.#members.values()) {
       if (member.id !== id && member.peerUrls.some((url) => urls.includes(url))) return true;
@@ -326,7 +328,10 @@ function corrupt(what: string): CorruptionError {
   return new CorruptionError(what, { file: "membership", offset: -1 });
 }
 
-/** The membership that a fixed view of a database holds. @throws CorruptionError on damage. */
+/**
+ * Reads the membership from a read-only view of a database.
+ * @throws CorruptionError if the stored membership is corrupt.
+ */
 export function readMembership(view: Pick<Backend, "get" | "scan">): MembershipState {
   const refuse = (): never => {
     throw new AssertionError("a fixed view was written to");

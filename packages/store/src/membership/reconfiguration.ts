@@ -1,23 +1,26 @@
 /**
- * Strict reconfiguration: the checks before a membership change is proposed, so that the change
- * cannot cost the cluster its quorum. Pure functions over the membership and who is connected;
- * they are local, never part of apply. docs/spec/api.md 6.
+ * Strict reconfiguration checks, run before a membership change is proposed so that it cannot cause
+ * a loss of quorum. They are pure functions of membership and peer connectivity, run locally and
+ * never during apply. docs/spec/api.md 6.
  */
 
 import { RequestError } from "@kvorum/proto";
 import type { Member } from "./member-json.ts";
 
-/** What a check looks at. */
+/** The inputs of a reconfiguration check. */
 export interface ReconfigurationView {
   readonly members: readonly Member[];
   readonly localId: bigint;
-  /** Connected without a break for 5 s; the local member counts without being asked. */
+  /**
+   * Whether a peer has been connected continuously for 5 s. Not called for the local member, which
+   * is always active.
+   */
   readonly isActive: (id: bigint) => boolean;
-  /** Connected at the moment, however short. */
+  /** Whether a peer is currently connected, for any length of time. */
   readonly isConnected: (id: bigint) => boolean;
 }
 
-/** Before a voter or a learner is added. Null where the change may be proposed. */
+/** Checks the addition of a voter or learner. Returns null if the change may be proposed. */
 export function checkAddMember(
   view: ReconfigurationView,
   added: { readonly isLearner: boolean },
@@ -35,7 +38,7 @@ export function checkAddMember(
   return active < quorum(voters.length + 1) ? new RequestError("Unhealthy") : null;
 }
 
-/** Before a member is removed; a learner, or an unknown member, needs no check. */
+/** Checks the removal of a member. Learners and unknown members always pass. */
 export function checkRemoveMember(view: ReconfigurationView, id: bigint): RequestError | null {
   const target = view.members.find((member) => member.id === id);
   if (target === undefined || target.isLearner) return null;
@@ -44,21 +47,24 @@ export function checkRemoveMember(view: ReconfigurationView, id: bigint): Reques
   if (remaining.filter(isStarted).length < quorum(remaining.length)) {
     return new RequestError("NotEnoughStarted");
   }
-  // One that is down is no part of the active quorum; one that just came back is.
+  // A member that is down is not part of the active quorum, but one that just reconnected is.
   if (id !== view.localId && !view.isConnected(id)) return null;
   const active = voters.filter((member) => isActive(view, member)).length;
   const enough = 1 + Math.floor((voters.length - 1) / 2);
   return active - 1 < enough ? new RequestError("Unhealthy") : null;
 }
 
-/** Before a removal without the strict check: a cluster without voters neither decides nor starts. */
+/**
+ * Rejects removal of the last voter when the strict check is off. A cluster without voters can
+ * neither commit nor start.
+ */
 export function checkLastVoter(members: readonly Member[], id: bigint): RequestError | null {
   const voters = members.filter((member) => !member.isLearner);
   const isLast = voters.length === 1 && voters[0]!.id === id;
   return isLast ? new RequestError("NotEnoughStarted") : null;
 }
 
-/** Before a learner becomes a voter: it counts as a started one. */
+/** Checks the promotion of a learner, which is treated as a started voter. */
 export function checkPromoteMember(view: ReconfigurationView, id: bigint): RequestError | null {
   const voters = view.members.filter((member) => !member.isLearner && member.id !== id);
   const started = voters.filter(isStarted).length + 1;

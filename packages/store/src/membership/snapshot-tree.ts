@@ -1,7 +1,7 @@
 /**
- * The JSON in a `.snap` file: the tree of the v2 store, which 3.4 and 3.5 members take their
- * membership and the keyspace of the v2 API from. Where the keyspace is not asked for, we write the
- * smallest form that they read. docs/spec/disk-format.md 4.2.
+ * The JSON in a `.snap` file: the v2 store tree, from which 3.4 and 3.5 members load their
+ * membership and v2 API data. If the v2 data is not requested, the smallest tree they accept is
+ * written. docs/spec/disk-format.md 4.2.
  *
  *   /0/members/<id hex>/raftAttributes   /0/members/<id hex>/attributes (once it is published)
  *   /0/removed_members/<id hex>          /0/version
@@ -30,12 +30,12 @@ import {
 export interface MembershipState {
   readonly members: readonly Member[];
   readonly removedIds: readonly bigint[];
-  /** Full semver text, or null while undecided. */
+  /** A full semver string, or null while undecided. */
   readonly clusterVersion: string | null;
 }
 
 export interface SnapshotTree extends MembershipState {
-  /** There is data of the v2 API. */
+  /** Whether the tree contains v2 API data. */
   readonly hasV2Data: boolean;
   readonly keyspace: KeyspaceImage;
 }
@@ -44,9 +44,7 @@ export interface SnapshotTree extends MembershipState {
 const TREE_VERSION = 2;
 const NEVER_EXPIRES = "0001-01-01T00:00:00Z";
 
-/**
- * @param keyspace - null: without the v2 API's data, for our own members, who have it elsewhere.
- */
+/** @param keyspace - null omits the v2 API data, which Kvorum members store elsewhere. */
 export function encodeSnapshotTree(
   state: MembershipState,
   keyspace: KeyspaceImage | null = null,
@@ -84,7 +82,7 @@ export function encodeSnapshotTree(
   );
 }
 
-/** @throws CorruptionError where the bytes are no such tree. */
+/** @throws CorruptionError if the bytes are not a valid snapshot tree. */
 export function decodeSnapshotTree(bytes: Uint8Array): SnapshotTree {
   try {
     return readTree(recordOf(JSON.parse(bytesToUtf8(bytes))));
@@ -126,7 +124,7 @@ function readTree(store: JsonRecord): SnapshotTree {
   };
 }
 
-/** What members leave in the tree whose accounts were never used. */
+/** Nodes that members create even if v2 accounts were never used. */
 const UNUSED_ACCOUNTS: ReadonlySet<string> = new Set([
   ...["/2", "/2/enabled", "/2/roles", "/2/users"],
 ]);

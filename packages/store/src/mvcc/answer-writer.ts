@@ -1,6 +1,6 @@
 /**
- * One growing buffer in which an answer's body is put together. It is reused from answer to
- * answer, so a page of records costs one copy of its bytes and no list of parts.
+ * A growable buffer for building response bodies. It is reused across responses, so a page of
+ * records costs one copy of its bytes and no list of chunks.
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
@@ -26,7 +26,7 @@ export class AnswerWriter {
     return this.#position;
   }
 
-  /** A length-delimited field; `tag` is its one-byte tag. */
+  /** Writes a length-delimited field with the one-byte tag `tag`. */
   field(tag: number, content: Uint8Array): void {
     const length = content.length;
     this.reserve(length + 6);
@@ -36,13 +36,13 @@ export class AnswerWriter {
     this.#position = copyBytes(bytes, position, content, 0, length);
   }
 
-  /** Bytes that are already encoded. */
+  /** Writes bytes that are already encoded. */
   raw(content: Uint8Array): void {
     this.reserve(content.length);
     this.#position = copyBytes(this.#bytes, this.#position, content, 0, content.length);
   }
 
-  /** A record made of fields, as a length-delimited field. */
+  /** Encodes a record and writes it as a length-delimited field. */
   record(tag: number, fields: RecordFields): void {
     const size = recordSize(fields);
     this.reserve(size + 6);
@@ -51,7 +51,7 @@ export class AnswerWriter {
     this.#position = writeRecordAt(fields, this.#bytes, position);
   }
 
-  /** A counter field; zero is absent, as in proto3. */
+  /** Writes a counter field. Zero is omitted, as in proto3. */
   counter(tag: number, value: number): void {
     if (value === 0) return;
     this.reserve(1 + int64Size(value));
@@ -63,7 +63,7 @@ export class AnswerWriter {
     if (value) this.counter(tag, 1);
   }
 
-  /** What was written, as an array of its own; the writer starts anew. */
+  /** Returns the written bytes, which the writer will not overwrite, and resets the writer. */
   finish(): Uint8Array {
     const length = this.#position;
     if (length === 0) return EMPTY_BYTES;
@@ -78,12 +78,14 @@ export class AnswerWriter {
     return body;
   }
 
-  /** Forgets what was written, after a failure. */
+  /** Discards the written bytes after a failure. */
   reset(): void {
     this.#position = 0;
   }
 
-  /** Room for so many more bytes, at once instead of by doubling. */
+  /**
+   * Ensures capacity for `count` more bytes with a single allocation instead of repeated doubling.
+   */
   reserve(count: number): void {
     const needed = this.#position + count;
     if (needed <= this.#bytes.length) return;

@@ -1,21 +1,24 @@
 /**
- * Memory for many small byte arrays that live briefly: records on their way into a batch, bodies
- * of answers. A typed array of its own costs far more to make than its bytes are worth, so arrays
- * are cut from slabs. A slab lives as long as its youngest array; sizes above a sixteenth of a
- * slab get their own memory, so that no small array can pin much.
+ * A slab allocator for small, short-lived byte arrays, such as records bound for a batch and
+ * response bodies. Allocating a separate typed array for each would be far more expensive. A slab
+ * stays alive as long as any array cut from it. Sizes above a sixteenth of a slab get a dedicated
+ * allocation, so that a small array cannot pin much memory.
  */
 
 import { SLAB_BYTES } from "./limits.ts";
 
 export class ByteSlab {
-  /** Where the last reservation lies. Written by the caller at once, and by nobody afterwards. */
+  /**
+   * The buffer holding the last reservation. The caller must fill it immediately and not modify it
+   * afterwards.
+   */
   bytes: Uint8Array = new Uint8Array(0);
   /** First byte of the last reservation in `bytes`. */
   offset = 0;
   #slab: Uint8Array = new Uint8Array(0);
   #used = 0;
 
-  /** Reserves `sizeBytes`: the caller fills `bytes` from `offset` on. */
+  /** Reserves `sizeBytes` bytes. The caller fills `bytes` starting at `offset`. */
   reserve(sizeBytes: number): void {
     if (this.#used + sizeBytes > this.#slab.length) {
       if (sizeBytes > SLAB_BYTES >>> 4) {

@@ -1,15 +1,15 @@
 /**
- * Compaction (docs/spec/api.md 3.8; docs/spec/apply.md 5.5 and 6.2). `schedule` moves the
- * compact revision at once and persists the intent; what no longer counts is deleted in the
- * background, in slices that the server runs between other work, and resumed after a restart.
+ * Compaction (docs/spec/api.md 3.8; docs/spec/apply.md 5.5 and 6.2). `schedule` advances the
+ * compact revision immediately and persists the intent. Obsolete records are deleted in the
+ * background, in slices that the server runs between other work. Deletion resumes after a restart.
  *
- * A slice visits records of bucket `key` up to the compact revision in order, asks the index which
- * survive, deletes the others and drops their keys' dead revisions from the index. While at it, it
- * hashes what it visits, for the compaction hashes that HashKV answers with.
+ * A slice visits the records of bucket `key` in order up to the compact revision, checks the index
+ * for which ones survive, deletes the others and prunes their keys' dead revisions from the index.
+ * It also hashes the visited records, producing the compaction hashes that HashKV returns.
  *
- * One departure from etcd, which loses data there: where one transaction deletes a key and puts it
- * again, a compaction at exactly that revision keeps the put. A second one: some compactions leave no
- * hash (`#hasTombstoneAt`).
+ * There are two differences from etcd. First, if one transaction deletes a key and puts it again, a
+ * compaction at exactly that revision keeps the put, whereas etcd loses it. Second, some
+ * compactions store no hash (`#hasTombstoneAt`).
  */
 
 import { type Crc32c, utf8ToBytes } from "@kvorum/base";
@@ -31,14 +31,16 @@ export const FINISHED_COMPACT_REVISION: Uint8Array = utf8ToBytes("finishedCompac
 
 interface Job {
   readonly revision: number;
-  /** Null where the hash would not be what other members compute. */
+  /** Null if the hash would differ from what other members compute. */
   hash: KvHash | null;
-  /** Keys exist at the revision. */
+  /** Whether any keys exist at the revision. */
   hasLiveKeys: boolean;
-  /** Finds that out, before anything is deleted; null where it is known, or of no meaning. */
+  /**
+   * Computes `hasLiveKeys` before anything is deleted. Null if it is already known or irrelevant.
+   */
   search: Generator<void, boolean> | null;
   readonly previousRevision: number;
-  /** Where the next slice begins. */
+  /** The revision at which the next slice starts. */
   nextMain: number;
   nextSub: number;
 }
@@ -50,7 +52,10 @@ export class Compactor {
   #scheduledRevision: number;
   #finishedRevision: number;
   #job: Job | null = null;
-  /** Asked for while a job ran; a later one replaces an earlier one, whose work it includes. */
+  /**
+   * A compaction requested while a job was running. A later request replaces an earlier one, whose
+   * work it includes.
+   */
   #nextRevision: number | null = null;
   readonly #hashes: StoredHash[] = [];
 
@@ -67,27 +72,30 @@ export class Compactor {
     }
   }
 
-  /** The background deletion up to this revision is done; -1 if there was none. */
+  /** The revision up to which background deletion has finished, or -1 if there was none. */
   get finishedRevision(): number {
     return this.#finishedRevision;
   }
 
-  /** `runSlice` has work to do. */
+  /** Whether `runSlice` has work to do. */
   get isDue(): boolean {
     return this.#job !== null;
   }
 
-  /** The hash that a compaction at `revision` left, if it is one of the last ten. */
+  /** Returns the hash stored by the compaction at `revision`, if it is one of the last ten. */
   storedHash(revision: number): StoredHash | undefined {
     return this.#hashes.find((hash) => hash.hashRevision === revision);
   }
 
-  /** Newest first. */
+  /** The stored compaction hashes, newest first. */
   get storedHashes(): readonly StoredHash[] {
     return this.#hashes;
   }
 
-  /** Compacts at `revision` from now on. @throws RequestError Compacted, FutureRev. */
+  /**
+   * Sets the compact revision and schedules the background deletion.
+   * @throws RequestError Compacted, FutureRev.
+   */
   schedule(revision: number): void {
     const mvcc = this.#mvcc;
     if (revision <= mvcc.compactRevision) throw new RequestError("Compacted");
@@ -101,9 +109,9 @@ export class Compactor {
   }
 
   /**
-   * Deletes what one slice of the log of revisions holds too much: the slice ends with
-   * `maxRevisions` records or COMPACTION_SLICE_BYTES. Does nothing while somebody holds
-   * what it deletes. Not inside apply. Returns `isDue`.
+   * Deletes the obsolete records in one slice of the revision log. A slice is limited to
+   * `maxRevisions` records or COMPACTION_SLICE_BYTES. Does nothing while the revisions to delete
+   * are held. Must not be called during apply. Returns `isDue`.
    */
   runSlice(maxRevisions: number): boolean {
     const job = this.#job;
@@ -179,7 +187,7 @@ export class Compactor {
     }
     this.#job = null;
     if (this.#nextRevision !== null) {
-      // It was asked for while this one was unfinished, so its hash does not count.
+      // The next compaction was requested before this one finished, so its hash would not be valid.
       this.#job = this.#newJob(this.#nextRevision, { isHashed: false });
       this.#nextRevision = null;
     }
@@ -187,7 +195,7 @@ export class Compactor {
 
   #newJob(revision: number, options: { isHashed: boolean }): Job {
     const previousRevision = this.#finishedRevision;
-    // It matters for the hash of what an earlier compaction has left.
+    // Whether live keys exist only affects the hash of records left by an earlier compaction.
     const isSearched = options.isHashed && previousRevision > 0;
     return {
       revision,
@@ -201,9 +209,9 @@ export class Compactor {
   }
 
   /**
-   * Where the last keys are deleted at the very revision of a compaction, etcd's compaction hashes
-   * other records than HashKV did there before. Members would seem to differ while one has compacted
-   * and another has not, so no hash is kept then.
+   * If the last keys are deleted exactly at the compaction revision, etcd's compaction hashes
+   * different records than HashKV did at that revision beforehand. A member that has compacted
+   * would then appear to differ from one that has not, so no hash is stored in this case.
    */
   #hasTombstoneAt(revision: number): boolean {
     const { backend } = this.#mvcc;

@@ -1,7 +1,7 @@
 /**
- * Hash of the whole database (docs/spec/api.md 7.3; docs/spec/apply.md 6.3): every bucket's
- * name and pairs in order, without the entries of `meta` that differ between equal members. A test
- * aid only; our own bucket is left out.
+ * Hashes the whole database (docs/spec/api.md 7.3; docs/spec/apply.md 6.3): each bucket's name and
+ * key-value pairs in order. Excludes bucket `kvorum` and the `meta` entries that differ between
+ * consistent members. For testing only.
  */
 
 import { bytesToUtf8, type Crc32c, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
@@ -26,7 +26,10 @@ const EVERYTHING = { start: EMPTY_BYTES, end: null };
 
 const LOCAL_META: ReadonlySet<string> = new Set(["consistent_index", "term", "storageVersion"]);
 
-/** In slices: changes between them are hashed or not, as the scan has passed their place. */
+/**
+ * Hashes incrementally. A change between slices is included only if the scan has not yet passed its
+ * position.
+ */
 export function* hashDatabase(backend: Backend, crc32c: Crc32c): Generator<void, number> {
   let hash = 0;
   for (const bucket of BUCKETS) {

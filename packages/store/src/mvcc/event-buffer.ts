@@ -1,6 +1,6 @@
 /**
- * The changes of the revision that is being written, kept until it is complete and the watch hub
- * has seen it. Reused from revision to revision; keys and previous records are made on demand.
+ * Buffers the changes of the revision being written, until it is complete and the watch hub has
+ * processed it. Reused across revisions. Keys and previous records are materialized on demand.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -36,7 +36,7 @@ export class EventBuffer implements RevisionEvents {
     this.#keys[i] = null;
   }
 
-  /** Lets go of everything; large buffers are not kept. */
+  /** Empties the buffer, and releases its arrays if they have grown large. */
   clear(): void {
     if (this.eventsCount > 128) {
       this.#records.length = 0;

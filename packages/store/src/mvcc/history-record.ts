@@ -1,6 +1,6 @@
 /**
- * One record of bucket `key` read back as a change. Reused from record to record; only what is
- * asked for is made.
+ * A record of bucket `key`, viewed as an event. Reused across records. Fields are materialized on
+ * demand.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -15,7 +15,7 @@ export class HistoryRecord implements HistoryEvent {
   record: Uint8Array = new Uint8Array(0);
   readonly #reader: RecordReader = new RecordReader();
 
-  /** @throws CorruptionError where the pair is none of a revision. */
+  /** @throws CorruptionError if the key and value are not a valid revision record. */
   read(key: Uint8Array, record: Uint8Array): void {
     checkRevisionKey(key);
     this.revision = mainOf(key);

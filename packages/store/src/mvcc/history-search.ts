@@ -1,38 +1,44 @@
 /**
- * Looks for old revisions in the histories of keys. A history is a chain, the newest revision first, and
- * a key that is written all the time has hundreds of thousands of them. Where the way is long, every
- * STRIDE-th node on it is noted, so that it is gone once and not for every revision that is looked for,
- * and no further back than somebody looks.
+ * Finds old revisions in key histories. A history is a linked list, newest first, and a frequently
+ * written key can have hundreds of thousands of revisions. For long lists, every STRIDE-th node is
+ * recorded in a skip index, so that the list is traversed once rather than on every lookup. The
+ * skip index is extended backwards on demand.
  */
 
 import type { HistorySlab } from "./history-slab.ts";
 
-/** Nodes that a search looks at from the newest on, or from one that is noted. */
+/** Nodes that a search scans, starting from the newest node or from a skip index entry. */
 const STRIDE = 128;
 
-/** Notes that are made at once, at least: going further back each time would take long in all. */
+/**
+ * Minimum number of skip index entries added at a time. Many small extensions would be slow
+ * overall.
+ */
 const NOTES_AT_ONCE = 512;
 
-/** Nodes of one history and their main revisions, the oldest first. */
+/** The skip index of one history: sampled nodes and their main revisions, oldest first. */
 interface Notes {
   mains: number[];
   nodes: number[];
-  /** The revision that they go back to. */
+  /** The oldest revision that the skip index covers. */
   floor: number;
 }
 
 export class HistorySearch {
   readonly #history: HistorySlab;
-  /** By key number. */
+  /** Skip indexes by key number. */
   readonly #notes = new Map<number, Notes>();
-  /** The node above the one that `find` found; 0 where that is the newest. */
+  /** The node just newer than the one `find` returned, or 0 if it returned the newest. */
   newer = 0;
 
   constructor(history: HistorySlab) {
     this.#history = history;
   }
 
-  /** The newest node of the key's history that is not above `revision`, or 0; `newest`: its first. */
+  /**
+   * Returns the key's newest history node at or below `revision`, or 0. `newest` is the head of the
+   * list.
+   */
   find(id: number, newest: number, revision: number): number {
     const history = this.#history;
     let node = history.follow(newest, revision, STRIDE);
@@ -44,7 +50,7 @@ export class HistorySearch {
     return node;
   }
 
-  /** The nodes of the key's history at or below `revision` may be gone. */
+  /** Drops skip index entries at or below `revision`, whose nodes may have been freed. */
   cut(id: number, revision: number): void {
     const notes = this.#notes.get(id);
     if (notes === undefined) return;
@@ -54,7 +60,10 @@ export class HistorySearch {
     if (notes.mains.length === 0) this.#notes.delete(id);
   }
 
-  /** With one above the revision, which the newest is, and less than a stride above it. */
+  /**
+   * Returns the key's skip index, extended to include an entry less than a stride above `revision`.
+   * `newest` must be above `revision`.
+   */
   #notesAbove(id: number, newest: number, revision: number): Notes {
     let notes = this.#notes.get(id);
     if (notes === undefined) {
@@ -81,7 +90,7 @@ export class HistorySearch {
     return notes;
   }
 
-  /** Notes nodes from `node` on, which lies behind all that are noted. */
+  /** Extends the skip index backwards from `node`, which must be older than all its entries. */
   #noteBack(notes: Notes, node: number, revision: number): void {
     const history = this.#history;
     const nodes: number[] = [];
@@ -96,7 +105,7 @@ export class HistorySearch {
   }
 }
 
-/** The place of the first number above `revision`, or behind the last. */
+/** Returns the index of the first number above `revision`, or the array length. */
 function firstAbove(ascending: readonly number[], revision: number): number {
   let low = 0;
   for (let high = ascending.length; low < high; ) {

@@ -1,6 +1,6 @@
 /**
- * Superseded revisions of keys, kept until compaction: nodes of 16 bytes, each linked to the next
- * older revision of its key. A node is named by its number plus one, so that zero says "none".
+ * Stores superseded key revisions until compaction, as 16-byte nodes that each link to the key's
+ * next older revision. A node's handle is its index plus one, so that zero means none.
  *
  *   offset 0: main revision (float64)   8: sub * 2 + tombstone (int32)   12: next older node (int32)
  */
@@ -8,7 +8,10 @@
 const CHUNK_BITS = 12;
 const CHUNK_NODES = 1 << CHUNK_BITS;
 const CHUNK_MASK = CHUNK_NODES - 1;
-/** Nodes of a freed chain that are joined to the other unused ones; a longer chain stays as it is. */
+/**
+ * Maximum length of a freed chain that is spliced into the free list. Longer chains are kept
+ * separately.
+ */
 const JOINED_NODES = 128;
 
 class Chunk {
@@ -25,20 +28,20 @@ class Chunk {
 export class HistorySlab {
   readonly #chunks: Chunk[] = [];
   #used = 0;
-  /** The first of the unused nodes, which are linked as revisions are. */
+  /** Head of the free list, which uses the same links as revisions. */
   #free = 0;
-  /** Unused as well: long chains, which take no longer to free than others. */
+  /** Long freed chains, kept whole so that freeing takes bounded time. */
   readonly #freeChains: number[] = [];
-  /** How often nodes were freed. */
+  /** Incremented whenever nodes are freed. */
   cuts = 0;
-  /** The last node that `follow` passed; 0 where it passed none. */
+  /** The last node that `follow` skipped, or 0 if it skipped none. */
   newer = 0;
 
   get allocatedBytes(): number {
     return this.#chunks.length * CHUNK_NODES * 16;
   }
 
-  /** Nodes in use. Goes through all others: for tests. */
+  /** Number of nodes in use. Traverses all free nodes, so use it only in tests. */
   get count(): number {
     let count = this.#used;
     for (const first of [this.#free, ...this.#freeChains]) {
@@ -47,7 +50,7 @@ export class HistorySlab {
     return count;
   }
 
-  /** Returns the new node; `older` is the node behind it or 0. */
+  /** Allocates a node and returns it. `older` is the next older node, or 0. */
   add(main: number, sub: number, isTombstone: boolean, older: number): number {
     let index: number;
     if (this.#free === 0) this.#free = this.#freeChains.pop() ?? 0;
@@ -83,8 +86,8 @@ export class HistorySlab {
   }
 
   /**
-   * Goes from `node` to older ones, past those above `revision` but not past more than `maxSteps`;
-   * returns where it stops, 0 behind the last.
+   * Follows the chain from `node`, skipping at most `maxSteps` nodes above `revision`. Returns the
+   * node at which it stops, or 0 at the end of the chain.
    */
   follow(node: number, revision: number, maxSteps: number): number {
     let newer = 0;
@@ -99,12 +102,12 @@ export class HistorySlab {
     return node;
   }
 
-  /** Makes `older` the node behind `node`. */
+  /** Makes `older` the successor of `node`. */
   link(node: number, older: number): void {
     this.#chunks[(node - 1) >>> CHUNK_BITS]!.words[((node - 1) & CHUNK_MASK) * 4 + 3] = older;
   }
 
-  /** Cuts the chain behind `node` and frees what hung there. */
+  /** Truncates the chain after `node` and frees the older nodes. */
   cutBehind(node: number): void {
     const rest = this.older(node);
     this.link(node, 0);

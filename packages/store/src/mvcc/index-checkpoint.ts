@@ -1,29 +1,31 @@
 /**
- * The key index, written to bucket `kvorum` so that opening a large store reads a few hundred
- * pages instead of every record. Nothing depends on it: whenever it is missing, old, corrupt or of
- * another version, the index is rebuilt from the records.
+ * Checkpoints the key index to bucket `kvorum`, so that opening a large store reads a few hundred
+ * pages instead of every record. The checkpoint is only a cache: if it is missing, stale, corrupt
+ * or of another version, the index is rebuilt from the records.
  *
- * Entry `index`, the header; all integers big-endian:
+ * The header is stored under `index`. All integers are big-endian:
  *
  *   0: "KVIX"   4: format version (u32) = 1   8: revision (u64)   16: keys (u64)   24: pages (u32)
  *   28: slot (u32), 0 or 1   32: CRC-32C of bytes 0..31 (u32)
  *
- * Entries `index/<slot>` + page number (u32), the pages: keys in order, each an entry of varints
+ * Pages are stored under `index/<slot>` + page number (u32). A page holds keys in order, each as an
+ * entry of varints:
  *
- *   shared   bytes that the key shares with the one before it in the page
- *   length   of the rest, and the rest
- *   flags    1: has older revisions   2: has a lease   4: sub revision is not 0   8: goes on
- *   [older   their number, then for each, oldest first: main, sub * 2 + tombstone]
+ *   shared   length of the prefix shared with the previous key in the page
+ *   length   length of the suffix, followed by the suffix
+ *   flags    1: has older revisions   2: has a lease   4: sub revision is not 0   8: continued
+ *   [older   count, then for each, oldest first: main, sub * 2 + tombstone]
  *   main, [sub], version (0: tombstone), [main - create_revision, if version > 0], [lease]
  *
- * followed by the CRC-32C of all that (u32). A key that goes on has more older revisions than are written
- * at once. They have the next pages for themselves, the newest first: the key again, flags, their number,
- * and each as above. Releases that do not know the flag refuse such a page, and rebuild the index.
+ * The page ends with the CRC-32C of its contents (u32). A continued key has too many older
+ * revisions for one step. They follow in dedicated pages, newest first, each holding the key again,
+ * flags, the count, and the revisions as above. Releases that do not support this flag reject such
+ * a page and rebuild the index.
  *
- * Writing is sliced, and the store goes on in between: a key's entry is as of the time its page was
- * written. That is sound because loading adds what is newer from the records, from the header's
- * revision on, skipping what an entry already has. A compaction beyond that revision ends its use. The two slots keep the old checkpoint whole
- * until the header of the new one is written.
+ * Writing is incremental and the store keeps changing between steps, so a key's entry reflects the
+ * time its page was written. This is safe because loading replays the records from the header's
+ * revision, skipping what an entry already has. A compaction past that revision invalidates the
+ * checkpoint. The two slots keep the old checkpoint intact until the new header is written.
  */
 
 import {
@@ -48,13 +50,13 @@ const HAS_HISTORY = 1;
 const HAS_LEASE = 2;
 const HAS_SUB = 4;
 const GOES_ON = 8;
-/** Most bytes of an entry beside its key and its older revisions. */
+/** Maximum size of an entry, excluding its key and older revisions. */
 const ENTRY_OVERHEAD_BYTES = 64;
-/** Keys that are fetched from memory at once, before any of them is written. */
+/** Number of keys prefetched from memory before they are written. */
 const KEYS_AHEAD = 64;
-/** Most bytes of one older revision. */
+/** Maximum encoded size of one older revision. */
 const OLDER_REVISION_BYTES = 14;
-/** Older revisions that are written at once: some tenths of a millisecond. */
+/** Older revisions written per step. Takes a few tenths of a millisecond. */
 const OLDER_REVISIONS_AT_ONCE = 2048;
 
 interface Header {
@@ -64,7 +66,7 @@ interface Header {
   readonly slot: number;
 }
 
-/** What a checkpoint gave. */
+/** The result of loading a checkpoint. */
 export interface LoadedIndex {
   readonly index: KeyIndex;
   /** Every change up to this revision is in the index, and perhaps some after it. */
@@ -72,9 +74,9 @@ export interface LoadedIndex {
 }
 
 /**
- * Writes a checkpoint of the index into the open batch, page by page; yields after each. The
- * caller commits as it likes: until the last step is committed, the former checkpoint counts.
- * Returns the revision that it covers.
+ * Writes an index checkpoint to the open batch, yielding after each page. The caller may commit at
+ * any time: the previous checkpoint remains valid until the last step is committed. Returns the
+ * revision that the checkpoint covers.
  */
 export function* writeIndexCheckpoint(
   source: { index: KeyIndex; backend: Backend; readonly revision: number },
@@ -136,8 +138,8 @@ export function loadIndexCheckpoint(
   options: { crc32c: Crc32c; hashSeed: number; compactRevision: number },
 ): LoadedIndex | null {
   const header = readHeader(backend, options.crc32c);
-  // A compaction behind the checkpoint may have dropped keys of it together with their tombstones:
-  // nothing would say any more that they are gone.
+  // A compaction past the checkpoint may have removed keys together with their tombstones, leaving
+  // no record that they were deleted.
   if (header === null || options.compactRevision > header.revision) return null;
   const index = new KeyIndex(options.hashSeed);
   const reader = new PageReader(index, options.compactRevision);
@@ -157,7 +159,10 @@ export function loadIndexCheckpoint(
   return { index, revision: header.revision };
 }
 
-/** Those of the key before (main, sub): from `place` on, unless there were cuts. */
+/**
+ * A key's unwritten revisions before (main, sub). They start at `place`, unless the history has
+ * been pruned since.
+ */
 interface UnwrittenHistory {
   readonly key: Uint8Array;
   readonly main: number;
@@ -169,13 +174,13 @@ interface UnwrittenHistory {
 class PageWriter {
   #bytes: Uint8Array = new Uint8Array(CHECKPOINT_PAGE_BYTES + 4096);
   #position = 0;
-  /** The key that was added last, and room for the next. */
+  /** The previously added key, and a buffer for the next one. */
   #previousKey: Uint8Array = new Uint8Array(1024);
   #previousBytes = 0;
   #key: Uint8Array = new Uint8Array(1024);
   readonly #olderMains: number[] = [];
   readonly #olderSubs: number[] = [];
-  /** A key whose older revisions are left to write. */
+  /** The key whose older revisions remain to be written. */
   #rest: UnwrittenHistory | null = null;
 
   get isEmpty(): boolean {
@@ -186,7 +191,7 @@ class PageWriter {
     return this.#position >= CHECKPOINT_PAGE_BYTES || this.isInsideKey;
   }
 
-  /** The next page belongs to the last key's older revisions. */
+  /** Whether the next page continues the last key's older revisions. */
   get isInsideKey(): boolean {
     return this.#rest !== null;
   }
@@ -238,8 +243,8 @@ class PageWriter {
   }
 
   /**
-   * Adds some more of the last key's older revisions, to an empty page. What a compaction has dropped
-   * since, the key itself perhaps, is not missed: loading drops it as well.
+   * Writes more of the last key's older revisions to an empty page. A compaction may have dropped
+   * some of them, or the key itself. That is harmless, because loading drops them too.
    */
   goOn(index: KeyIndex): void {
     const { key } = this.#rest!;
@@ -262,7 +267,7 @@ class PageWriter {
     this.#position = position;
   }
 
-  /** The page, and a fresh start. */
+  /** Returns the finished page and starts a new one. */
   finish(crc32c: Crc32c): Uint8Array {
     const page = new Uint8Array(this.#position + 4);
     const content = this.#bytes.subarray(0, this.#position);
@@ -273,7 +278,10 @@ class PageWriter {
     return page;
   }
 
-  /** As many as are written at once, newest first; returns the place behind them, 0 for none. */
+  /**
+   * Collects one step's worth of revisions, newest first. Returns the next position, or 0 if none
+   * remain.
+   */
   #collectHistory(index: KeyIndex, place: number): number {
     this.#olderMains.length = 0;
     this.#olderSubs.length = 0;
@@ -305,10 +313,12 @@ class PageReader {
   #bytes: Uint8Array = EMPTY_BYTES;
   #position = 0;
   #end = 0;
-  /** The last key that was added, and room for the next. */
+  /** The last key added. The buffer is reused for the next key. */
   #key: Uint8Array = new Uint8Array(1024);
   #keyLength = 0;
-  /** That key's number while it goes on, and the oldest revision that it has yet; else -1. */
+  /**
+   * The last key's number while it is continued (otherwise -1), and its oldest history node so far.
+   */
   #openId = -1;
   #oldest = 0;
 
@@ -317,7 +327,7 @@ class PageReader {
     this.#compactRevision = compactRevision;
   }
 
-  /** Adds the keys of a page; false where it is damaged. */
+  /** Adds the keys of a page. Returns false if the page is corrupt. */
   read(page: Uint8Array, crc32c: Crc32c): boolean {
     this.#end = page.length - 4;
     if (this.#end < 0) return false;
@@ -331,7 +341,7 @@ class PageReader {
       if (shared > this.#keyLength || length > this.#end - this.#position) return false;
       const restStart = this.#position;
       this.#position += length;
-      // Pages of two writers must not mix: each page goes on where the one before it ended.
+      // Detect pages from different writers: each page must continue where the previous one ended.
       if (isFirst && this.keysCount > 0) {
         const first = page.subarray(restStart, this.#position);
         const order = compareBytes(first, this.#key.subarray(0, this.#keyLength));
@@ -359,7 +369,7 @@ class PageReader {
       for (let left = this.#counter(); left > 0 && this.#position < this.#end; left--) {
         const main = this.#counter();
         const sub = this.#counter();
-        // Of an older revision the index keeps only whether it is a tombstone.
+        // For older revisions, the index records only whether they are tombstones.
         index.set(id, main, sub >>> 1, 0, (sub & 1) === 0 ? 1 : 0, 0, 0);
       }
     }
@@ -402,7 +412,7 @@ class PageReader {
     this.#index.prune(id, this.#compactRevision);
   }
 
-  /** Past the end of a damaged page this gives numbers without meaning, but it ends. */
+  /** Reads a varint. Past the end of a corrupt page it returns garbage, but always terminates. */
   #counter(): number {
     const bytes = this.#bytes;
     let byte = bytes[this.#position++]!;

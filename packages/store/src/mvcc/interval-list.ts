@@ -1,7 +1,7 @@
 /**
- * A sorted list of disjoint half-open intervals of latin1 keys, for finding keys that one
- * transaction both puts and deletes. Uniting two lists is one merge, so that a transaction with
- * tens of thousands of nested operations is checked in time that grows with its size.
+ * A sorted list of disjoint half-open intervals of latin1 keys, used to find keys that a
+ * transaction both puts and deletes. A union is a single merge, which keeps the check fast for
+ * transactions with tens of thousands of nested operations.
  */
 
 export interface Interval {
@@ -18,7 +18,7 @@ export class IntervalList {
     this.intervals = sorted;
   }
 
-  /** Intervals of any order and overlap; empty ones are dropped. */
+  /** Builds a list from intervals that may be unsorted or overlap. Empty intervals are dropped. */
   static of(intervals: readonly Interval[]): IntervalList {
     const sorted = intervals
       .filter((interval) => interval.start < interval.end)

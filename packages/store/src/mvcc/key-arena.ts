@@ -1,11 +1,11 @@
 /**
- * The bytes of all keys, packed: one allocation for thousands of keys instead of one heap object
- * each.
+ * An arena for key bytes: one allocation holds thousands of keys, instead of one heap object per
+ * key.
  *
- * A key's entry, in units of four bytes: key number (32 bits), length in bytes (32 bits), bytes.
- * Its address is a 32-bit number: segment in the high 16 bits, unit in the low 16. Segments are
- * never moved; a segment of which more than half is dead is emptied by moving its live keys, which
- * the owner learns through `move`.
+ * Entries are aligned to four-byte units and hold the key number (32 bits), the length in bytes (32
+ * bits) and the bytes. An address is 32 bits: the segment in the high 16 and the unit in the low
+ * 16. Segments never move. When more than half of a segment is dead, its live keys are relocated
+ * and the owner is notified through `moved`.
  */
 
 import { assert } from "@kvorum/base";
@@ -13,7 +13,7 @@ import { assert } from "@kvorum/base";
 const UNIT_BITS = 16;
 const UNIT_MASK = (1 << UNIT_BITS) - 1;
 const MAX_SEGMENTS = 1 << (32 - UNIT_BITS);
-/** Bytes of the first segments; all later ones have the last size, which is emptied in 2 ms. */
+/** Sizes of the first segments. All later ones use the last size, which takes 2 ms to evacuate. */
 const SEGMENT_BYTES = [16 * 1024, 64 * 1024, 256 * 1024];
 const ENTRY_HEADER_BYTES = 8;
 const SIGN = 1 << 31;
@@ -32,8 +32,8 @@ class Segment {
 }
 
 /**
- * The first four of `bytes[start, end)`, zeros where there are fewer, as a signed number that
- * orders like the bytes.
+ * Returns the first four bytes of `bytes[start, end)`, zero-padded, as a signed integer that sorts
+ * like the bytes.
  */
 export function headOf(bytes: Uint8Array, start: number, end: number): number {
   if (end - start >= 4) {
@@ -50,7 +50,7 @@ export function headOf(bytes: Uint8Array, start: number, end: number): number {
   return head ^ SIGN;
 }
 
-/** Told by the arena that the entry of key `id` now lies at `address`. */
+/** Notified by the arena when the entry of key `id` moves to `address`. */
 export interface KeyMover {
   moved(id: number, address: number): void;
   addressOf(id: number): number;
@@ -73,7 +73,10 @@ export class KeyArena {
     return this.#allocatedBytes;
   }
 
-  /** Copies the key `bytes[start, end)` of number `id` in; returns its address. May move other keys. */
+  /**
+   * Copies the key `bytes[start, end)` with number `id` into the arena and returns its address. May
+   * move other keys.
+   */
   add(id: number, bytes: Uint8Array, start: number, end: number): number {
     const length = end - start;
     const units = (ENTRY_HEADER_BYTES + length + 3) >>> 2;
@@ -89,7 +92,7 @@ export class KeyArena {
     return ((number << UNIT_BITS) | unit) >>> 0;
   }
 
-  /** The entry's memory is no longer needed. May move other keys. */
+  /** Frees an entry. May move other keys. */
   release(address: number): void {
     const number = address >>> UNIT_BITS;
     const segment = this.#segments[number]!;
@@ -107,7 +110,7 @@ export class KeyArena {
     return this.#segments[address >>> UNIT_BITS]!.words[(address & UNIT_MASK) + 1]!;
   }
 
-  /** The memory that holds the key, from `offset(address)` on. */
+  /** Returns the buffer that holds the key, starting at `offset(address)`. */
   memory(address: number): Uint8Array {
     return this.#segments[address >>> UNIT_BITS]!.bytes;
   }
@@ -127,9 +130,9 @@ export class KeyArena {
   }
 
   /**
-   * Compares the stored key with `bytes[start, end)`, of which the first `shared` bytes are known
-   * to be equal. Returns the bytes that are equal, times two, plus one where the stored key is
-   * less; -1 where the keys are the same.
+   * Compares the stored key with `bytes[start, end)`, skipping the first `shared` bytes, which are
+   * known to be equal. Returns -1 if the keys are equal. Otherwise returns twice the common prefix
+   * length, plus one if the stored key is smaller.
    */
   compare(address: number, bytes: Uint8Array, start: number, end: number, shared: number): number {
     const segment = this.#segments[address >>> UNIT_BITS]!;
@@ -168,7 +171,8 @@ export class KeyArena {
     const former = this.#current;
     this.#current = this.#open(wanted);
     if (former < 0) return this.#current;
-    // Of its keys those may be gone already whose end would otherwise give its memory back.
+    // Releases do not reclaim the current segment, so it may already qualify now that it is
+    // retired.
     this.#reclaim(former);
     return this.#segmentWith(units);
   }

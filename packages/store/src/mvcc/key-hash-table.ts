@@ -1,8 +1,8 @@
 /**
- * From the hash of a key to the numbers of the keys that have it: 256 open-addressed tables, so
- * that growing one copies a 256th of the whole. An entry is two 32-bit words, hash and key number
- * plus one (zero: free); probing is linear, and removal shifts entries back instead of leaving
- * marks. The caller compares the keys themselves.
+ * Maps key hashes to key numbers. Partitioned into 256 open-addressed tables, so that a resize
+ * copies only 1/256 of the entries. An entry is two 32-bit words: the hash, and the key number plus
+ * one (zero means free). Uses linear probing with backward-shift deletion. The caller compares the
+ * actual keys.
  */
 
 const PARTITION_SHIFT = 24;
@@ -10,7 +10,10 @@ const PARTITIONS = 1 << (32 - PARTITION_SHIFT);
 const FIRST_CAPACITY = 8;
 const NO_ENTRIES = new Int32Array(0);
 
-/** A 32-bit hash of `bytes[start, end)`. The seed keeps chosen keys from meeting in one place. */
+/**
+ * Returns a 32-bit hash of `bytes[start, end)`. The seed prevents clients from choosing colliding
+ * keys.
+ */
 export function hashKey(bytes: Uint8Array, start: number, end: number, seed: number): number {
   let hash = seed ^ (end - start);
   let i = start;
@@ -28,7 +31,7 @@ export function hashKey(bytes: Uint8Array, start: number, end: number, seed: num
 export class KeyHashTable {
   readonly #tables: Int32Array[] = new Array(PARTITIONS).fill(NO_ENTRIES);
   readonly #counts = new Int32Array(PARTITIONS);
-  /** State of the probe that `first` began. */
+  /** State of the probe started by `first`. */
   #table: Int32Array = NO_ENTRIES;
   #hash = 0;
   #slot = 0;
@@ -58,8 +61,8 @@ export class KeyHashTable {
   }
 
   /**
-   * Fills the empty table with pairs, one partition after the other, so that each fits the
-   * processor's cache while it is written.
+   * Bulk-loads an empty table one partition at a time, so that each partition fits in the CPU cache
+   * while it is written.
    */
   fill(hashes: Int32Array, ids: Int32Array): void {
     const ends = new Int32Array(PARTITIONS + 1);
@@ -81,14 +84,15 @@ export class KeyHashTable {
     }
   }
 
-  /** The pair must be there. */
+  /** Removes a pair, which must be present. */
   remove(hash: number, id: number): void {
     const partition = hash >>> PARTITION_SHIFT;
     const table = this.#tables[partition]!;
     const mask = (table.length >>> 1) - 1;
     let hole = hash & mask;
     while (table[hole * 2 + 1] !== id + 1) hole = (hole + 1) & mask;
-    // An entry may move into the hole if its own place is not between the hole and itself.
+    // An entry may move into the hole if its home slot is not between the hole and its current
+    // slot.
     for (let slot = (hole + 1) & mask; table[slot * 2 + 1] !== 0; slot = (slot + 1) & mask) {
       const home = table[slot * 2]! & mask;
       if (((slot - home) & mask) >= ((slot - hole) & mask)) {

@@ -1,18 +1,18 @@
 /**
- * The index of all keys: their order, the newest revision of each, and the superseded revisions
- * that compaction has not taken yet. It holds no values.
+ * The index of all keys: their order, each key's newest revision, and the superseded revisions that
+ * have not been compacted. It holds no values.
  *
- * A key has a number, dense and reused after removal, and a packed row of 48 bytes:
+ * Each key has a number (dense, and reused after removal) and a packed 48-byte row:
  *
  *   float64  0: create_revision   8: mod_revision (main)   16: version, 0 for a tombstone
  *   int32   24: sub   28: newest superseded revision (HistorySlab)   32: address (KeyArena)
  *           36: leaf (KeyOrder)   40, 44: lease, low and high half
  *
- * Point lookups go through a hash table, ranges through the order. A million keys are a few
- * thousand heap objects. Keys are given as `bytes[start, end)`: the caller's memory is only read.
+ * Point lookups use a hash table and range lookups use KeyOrder. A million keys take a few thousand
+ * heap objects. Keys are passed as `bytes[start, end)`, and the caller's buffer is only read.
  *
- * Generations (docs/spec/apply.md 5.5) need no structure of their own: a tombstone in the chain
- * ends one, and create_revision and version of older revisions stand in their records.
+ * Generations (docs/spec/apply.md 5.5) need no dedicated structure. A tombstone in the chain ends a
+ * generation, and the create_revision and version of older revisions are stored in their records.
  */
 
 import { assert, bytesToLatin1 } from "@kvorum/base";
@@ -36,7 +36,7 @@ const ADDRESS = 8;
 const LEAF = 9;
 const LEASE_LOW = 10;
 const LEASE_HIGH = 11;
-/** Of a row that no key uses. */
+/** The address stored in an unused row. */
 const NO_ADDRESS = 0xffff_ffff;
 
 class Chunk {
@@ -50,7 +50,7 @@ class Chunk {
   }
 }
 
-/** A range of keys: `start <= key < end`; open where `end` is null. */
+/** A range of keys: `start <= key < end`. Unbounded if `end` is null. */
 export interface KeyRange {
   readonly start: Uint8Array;
   readonly end: Uint8Array | null;
@@ -65,32 +65,38 @@ export class KeyIndex implements KeyMover, KeyFacts {
   readonly #search: HistorySearch = new HistorySearch(this.#history);
   readonly #hashSeed: number;
   #used = 0;
-  /** Number plus one of the first unused row; the next stands in its history word. */
+  /**
+   * Head of the free row list, as row number plus one. Each free row's history word links to the
+   * next.
+   */
   #freeRow = 0;
   #keysCount = 0;
   #liveCount = 0;
-  /** Keys were appended that the hash table does not know yet. */
+  /** Whether keys have been appended but not yet added to the hash table. */
   #isLoading = false;
   /** Revision that the last successful `findAt` found. */
   foundMain = 0;
   foundSub = 0;
-  /** Where the last `countSome` ended early; null where it reached the end of its range. */
+  /**
+   * The key at which the last `countSome` stopped early, or null if it reached the end of its
+   * range.
+   */
   countedTo: Uint8Array | null = null;
   /** The keys that the last `countSome` had to inspect individually. */
   countVisits = 0;
-  /** Of no meaning; it keeps `touch` from being optimized away. */
+  /** A dummy value that keeps `touch` from being optimized away. */
   touched = 0;
 
   constructor(hashSeed: number) {
     this.#hashSeed = hashSeed | 0;
   }
 
-  /** Keys in the index, deleted ones that are not compacted yet included. */
+  /** Number of keys in the index, including deleted keys that have not been compacted. */
   get keysCount(): number {
     return this.#keysCount;
   }
 
-  /** Keys that exist now. */
+  /** Number of keys that currently exist. */
   get liveCount(): number {
     return this.#liveCount;
   }
@@ -100,7 +106,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return this.#history.count;
   }
 
-  /** Bytes of the packed memory, without the tables of the hash and the order. */
+  /** Bytes of packed memory, excluding the hash table and KeyOrder. */
   get allocatedBytes(): number {
     return (
       this.#chunks.length * CHUNK_KEYS * ROW_WORDS * 4 +
@@ -137,8 +143,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
   }
 
   /**
-   * Adds a key that sorts behind all others: for loading a checkpoint. It is not found before
-   * `finishLoading`.
+   * Appends a key that sorts after all others, when loading a checkpoint. `find` does not see it
+   * until `finishLoading`.
    */
   append(bytes: Uint8Array, start: number, end: number): number {
     this.#isLoading = true;
@@ -148,8 +154,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
   }
 
   /**
-   * Adds a revision older than all that the key has; for loading a checkpoint. `oldest` is what the
-   * former call for the key gave, or 0.
+   * Adds a revision older than all of the key's others, when loading a checkpoint. `oldest` is the
+   * result of the previous call for this key, or 0.
    */
   addOlder(id: number, oldest: number, main: number, sub: number, isTombstone: boolean): number {
     const node = this.#history.add(main, sub, isTombstone, 0);
@@ -158,7 +164,10 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return node;
   }
 
-  /** Makes appended keys known by their hash, all at once: that is several times as fast. */
+  /**
+   * Adds all appended keys to the hash table in bulk, which is several times faster than one by
+   * one.
+   */
   finishLoading(): void {
     const hashes = new Int32Array(this.#keysCount);
     const ids = new Int32Array(this.#keysCount);
@@ -183,7 +192,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return this.#chunks[id >>> CHUNK_BITS]!.numbers[(id & CHUNK_MASK) * ROW_NUMBERS + MOD]!;
   }
 
-  /** 0 for a key that does not exist now. */
+  /** Returns the key's version, or 0 if it does not currently exist. */
   version(id: number): number {
     return this.#chunks[id >>> CHUNK_BITS]!.numbers[(id & CHUNK_MASK) * ROW_NUMBERS + VERSION]!;
   }
@@ -204,7 +213,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return this.#word(id, LEASE_HIGH);
   }
 
-  /** The lease of the key now; 0n for none. */
+  /** Returns the key's current lease, or 0n for none. */
   lease(id: number): bigint {
     const low = this.leaseLow(id);
     const high = this.leaseHigh(id);
@@ -217,9 +226,9 @@ export class KeyIndex implements KeyMover, KeyFacts {
   }
 
   /**
-   * Reads something of each key and its row. Keys that are neighbours in order lie anywhere in
-   * memory; read like this, without anything that depends on it, the processor fetches many at
-   * once, where whoever then works on one after the other would wait for each.
+   * Prefetches each key and its row. Keys that are adjacent in order are scattered in memory. These
+   * independent reads let the CPU overlap the cache misses, whereas processing the keys one by one
+   * would stall on each.
    */
   touch(ids: Int32Array, count: number): void {
     this.touchRows(ids, count);
@@ -240,7 +249,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return this.#arena.length(this.addressOf(id));
   }
 
-  /** Copies the key's bytes; returns the position behind them. */
+  /** Copies the key's bytes to `target` and returns the position after them. */
   copyKey(id: number, target: Uint8Array, position: number): number {
     const address = this.addressOf(id);
     const memory = this.#arena.memory(address);
@@ -265,8 +274,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
   }
 
   /**
-   * Finds the newest revision of the key that is not above `revision`. True if it is a put: then
-   * `foundMain` and `foundSub` say which. A tombstone, or nothing, is false.
+   * Finds the key's newest revision at or below `revision`. If it is a put, returns true with the
+   * revision in `foundMain` and `foundSub`. Returns false for a tombstone or if there is none.
    */
   findAt(id: number, revision: number): boolean {
     const chunk = this.#chunks[id >>> CHUNK_BITS]!;
@@ -285,12 +294,15 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return !history.isTombstone(node);
   }
 
-  /** The key's newest superseded revision, as a place for `visitHistory`; 0 for none. */
+  /**
+   * Returns the position of the key's newest superseded revision for `visitHistory`, or 0 if there
+   * is none.
+   */
   historyOf(id: number): number {
     return this.#word(id, HISTORY);
   }
 
-  /** The same, before (main, sub). */
+  /** Like `historyOf`, but returns the newest revision before (main, sub). */
   historyBefore(id: number, main: number, sub: number): number {
     const history = this.#history;
     let node = this.#search.find(id, this.#word(id, HISTORY), main);
@@ -300,12 +312,15 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return node;
   }
 
-  /** Changes when revisions are dropped: places from before are of no use then. */
+  /** Changes whenever revisions are dropped, which invalidates earlier history positions. */
   get historyCuts(): number {
     return this.#history.cuts;
   }
 
-  /** Visits superseded revisions of a key from a place on, newest first; returns the next place. */
+  /**
+   * Visits up to `maxCount` superseded revisions starting at `place`, newest first. Returns the
+   * next position.
+   */
   visitHistory(
     place: number,
     maxCount: number,
@@ -340,14 +355,17 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return Math.max(0, Math.min(count, max));
   }
 
-  /** Keys of the range that exist at `revision` (at most the newest one). Cost: see KeyOrder. */
+  /**
+   * Counts the keys in the range that exist at `revision`, which must not exceed the newest
+   * revision. See KeyOrder for the cost.
+   */
   count(range: KeyRange, revision: number): number {
     return this.countSome(range, revision, Number.POSITIVE_INFINITY);
   }
 
   /**
-   * The same, but ends early where more than `maxVisits` keys had to be looked at one by one:
-   * `countedTo` then is the key to go on from, else null.
+   * Like `count`, but stops early after inspecting about `maxVisits` keys individually. Sets
+   * `countedTo` to the key to resume from, or null if it finished.
    */
   countSome(range: KeyRange, revision: number, maxVisits: number): number {
     const order = this.#order;
@@ -382,8 +400,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
   // Change -----------------------------------------------------------------------------------
 
   /**
-   * Makes (main, sub) the newest revision of the key; the former one joins its history. Version 0
-   * makes it a tombstone. Revisions of a key must ascend.
+   * Makes (main, sub) the key's newest revision and moves the previous one to its history. Version
+   * 0 denotes a tombstone. A key's revisions must be set in ascending order.
    */
   set(
     id: number,
@@ -430,8 +448,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
   }
 
   /**
-   * Does (main, sub) survive a compaction at `revision`: is it the newest revision of the key not
-   * above it, and a put, or a tombstone of exactly that revision?
+   * Whether (main, sub) survives a compaction at `revision`. It must be the key's newest revision
+   * at or below `revision`, and either a put or a tombstone at exactly `revision`.
    */
   survives(id: number, main: number, sub: number, revision: number): boolean {
     this.foundMain = 0;
@@ -440,8 +458,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
   }
 
   /**
-   * Drops the revisions of the key that do not survive a compaction at `revision`. True if nothing
-   * was left and the key is gone.
+   * Drops the key's revisions that do not survive a compaction at `revision`. Returns true if none
+   * remained and the key was removed.
    */
   prune(id: number, revision: number): boolean {
     const chunk = this.#chunks[id >>> CHUNK_BITS]!;
@@ -502,7 +520,8 @@ export class KeyIndex implements KeyMover, KeyFacts {
     }
     const chunk = this.#chunks[id >>> CHUNK_BITS]!;
     const row = id & CHUNK_MASK;
-    // The arena may move keys, and asks where they lie; 0 is an address, so the row is cleared later.
+    // The arena may move keys and query their addresses. 0 is a valid address, so clear the row
+    // only afterwards.
     const address = this.#arena.add(id, bytes, start, end);
     for (let i = 0; i < ROW_NUMBERS; i++) chunk.numbers[row * ROW_NUMBERS + i] = 0;
     chunk.words[row * ROW_WORDS + ADDRESS] = address;
@@ -536,7 +555,7 @@ export class KeyCursor {
   #leafPosition: number;
   #slot: number;
 
-  /** Over the range of the order's last `seekRange`. */
+  /** Creates a cursor over the range of the last `order.seekRange`. */
   constructor(order: KeyOrder) {
     this.#order = order;
     this.#endLeaf = order.endLeaf;

@@ -1,24 +1,26 @@
 /**
- * Key numbers in byte order of their keys: a list of leaves, each a packed array of up to
- * LEAF_KEYS numbers. The list itself is short (one leaf for a hundred or two hundred keys), so it
- * needs no tree above it.
+ * Key numbers sorted by key, as a list of leaves that each hold a packed array of up to LEAF_KEYS
+ * numbers. The list is short (one leaf per 100 to 200 keys), so it needs no tree above it.
  *
- * Between two leaves stands a separator: a key above all of the left one and not above any of the
- * right one, copied when the leaf was split off and constant since. All separators lie close
- * together in an arena of their own, which stays in the processor's cache, so that finding the leaf
- * costs no memory access that misses it; a leaf's heads do the same for the search inside.
+ * Adjacent leaves are divided by a separator: a key greater than all keys of the left leaf and no
+ * greater than any key of the right one. It is copied when the leaf splits and never changes.
+ * Separators are packed in a dedicated arena that stays in the CPU cache, so finding a leaf causes
+ * no cache misses. A leaf's heads do the same for the search within it.
  *
- * Each leaf counts its live keys and remembers a bound on their newest revision. That makes the
- * count of a large range a sum over leaves: exact for the present, and for any older revision that
- * the leaf has not changed since.
+ * Each leaf tracks its live key count and an upper bound on its keys' newest revision. Counting a
+ * large range is therefore a sum over leaves, exact for the current revision and for any older
+ * revision since which the leaf has not changed.
  *
- * A position is a leaf's place in the list and a slot in it; positions hold until the next change.
+ * A position is a leaf's index in the list plus a slot in that leaf. Positions are valid until the
+ * next change.
  */
 
 import { headOf, KeyArena, type KeyMover } from "./key-arena.ts";
 import { LEAF_KEYS } from "./limits.ts";
 
-/** Below this many keys a leaf is joined with its neighbour if both fit in three quarters. */
+/**
+ * A leaf with fewer keys is merged with its neighbor if the result is at most three quarters full.
+ */
 const JOIN_KEYS = LEAF_KEYS >>> 2;
 const ADDRESSES = LEAF_KEYS;
 const HEADS = 2 * LEAF_KEYS;
@@ -26,19 +28,22 @@ const MAX_HEAD = 0x7fff_ffff;
 
 export class Leaf {
   /**
-   * Three columns of LEAF_KEYS in one piece of memory. Key numbers, from 0; addresses in the arena,
-   * from ADDRESSES; heads, from HEADS: `headOf` each key behind `prefixBytes`, so that most
-   * searches end without reading a key.
+   * Three columns of LEAF_KEYS entries in one array: key numbers at 0, arena addresses at
+   * ADDRESSES, and heads at HEADS. A head is `headOf` the key after `prefixBytes`, which lets most
+   * searches finish without reading a key.
    */
   readonly columns: Int32Array = new Int32Array(3 * LEAF_KEYS);
-  /** The separator and all keys of the leaf begin with the same bytes, at least this many. */
+  /**
+   * Length of a prefix shared by the separator and all keys in the leaf. Not necessarily the
+   * longest.
+   */
   prefixBytes = 0;
   count = 0;
-  /** Keys of the leaf whose newest revision is no tombstone. */
+  /** Number of keys in the leaf whose newest revision is not a tombstone. */
   liveCount = 0;
   /** No key of the leaf has a newer revision than this. */
   newestRevision = 0;
-  /** The leaf's number, constant for its life. */
+  /** The leaf's number, constant for its lifetime. */
   readonly number: number;
 
   constructor(number: number) {
@@ -46,28 +51,28 @@ export class Leaf {
   }
 }
 
-/** What the order asks of the owner of the keys. */
+/** The interface that KeyOrder requires from the owner of the keys. */
 export interface KeyFacts {
   isLive(id: number): boolean;
-  /** The key now lies in the leaf with this number. */
+  /** Reports that the key is now in the leaf with this number. */
   placed(id: number, leafNumber: number): void;
 }
 
 export class KeyOrder implements KeyMover {
   /** In key order; at least one. */
   readonly leaves: Leaf[] = [];
-  /** Addresses of the separators below each leaf, in step with `leaves`; the first has none. */
+  /** Address of each leaf's lower separator, parallel to `leaves`. The first leaf has none. */
   #separators = new Int32Array(64);
   readonly #separatorArena: KeyArena = new KeyArena(this);
-  /** By number. */
+  /** Leaves indexed by leaf number. */
   readonly #byNumber: (Leaf | null)[] = [];
   readonly #freeNumbers: number[] = [];
   readonly #facts: KeyFacts;
   readonly #arena: KeyArena;
-  /** The position that the last `seek` found: of the first key not below the one sought. */
+  /** The position found by the last `seek`: the first key at or above the search key. */
   leafPosition = 0;
   slot = 0;
-  /** The position behind the range that the last `seekRange` found. */
+  /** The exclusive end position of the last `seekRange`. */
   endLeaf = 0;
   endSlot = 0;
 
@@ -81,13 +86,13 @@ export class KeyOrder implements KeyMover {
     return this.#byNumber[number]!;
   }
 
-  /** Sets the position to the first key >= `bytes[start, end)`; true if it is that very key. */
+  /** Moves to the first key >= `bytes[start, end)`. Returns true on an exact match. */
   seek(bytes: Uint8Array, start: number, end: number): boolean {
     const separators = this.#separators;
     const arena = this.#separatorArena;
     let low = 0;
     let high = this.leaves.length - 1;
-    // Bytes that the key sought shares with the separators at both ends of what is left.
+    // Common prefix lengths of the search key and the separators that bound the remaining range.
     let sharedLow = 0;
     let sharedHigh = 0;
     while (low < high) {
@@ -110,20 +115,24 @@ export class KeyOrder implements KeyMover {
     const leaf = this.leaves[low]!;
     this.leafPosition = low;
     if (sharedLow < leaf.prefixBytes) {
-      // Above the separator, yet without the way that it and all keys have in common: above all.
+      // The key is above the separator but lacks the leaf's common prefix, so it is above all keys
+      // in the leaf.
       this.slot = leaf.count;
       return false;
     }
     return this.#seekInLeaf(leaf, bytes, start, end);
   }
 
-  /** Sets the position behind the last key. */
+  /** Moves past the last key. */
   seekEnd(): void {
     this.leafPosition = this.leaves.length - 1;
     this.slot = this.leaves[this.leafPosition]!.count;
   }
 
-  /** Sets the position to the first key of a range, and the end behind its last; null: no end. */
+  /**
+   * Moves to the first key of a range and sets the end position past its last key. A null `end` is
+   * unbounded.
+   */
   seekRange(start: Uint8Array, end: Uint8Array | null): void {
     if (end === null) this.seekEnd();
     else this.seek(end, 0, end.length);
@@ -132,7 +141,7 @@ export class KeyOrder implements KeyMover {
     this.seek(start, 0, start.length);
   }
 
-  /** Puts a key where the last `seek` for it stopped. */
+  /** Inserts a key at the position found by the last `seek` for it. */
   insertHere(id: number, address: number): void {
     let leafPosition = this.leafPosition;
     let leaf = this.leaves[leafPosition]!;
@@ -140,7 +149,7 @@ export class KeyOrder implements KeyMover {
     if (leaf.count === LEAF_KEYS) {
       const right = this.#newLeaf();
       right.newestRevision = leaf.newestRevision;
-      // Keys that arrive in order leave full leaves behind instead of half-full ones.
+      // Split so that sequential inserts leave full leaves instead of half-full ones.
       const keep = slot === LEAF_KEYS ? LEAF_KEYS : LEAF_KEYS >>> 1;
       const firstOfRight = keep === LEAF_KEYS ? address : leaf.columns[ADDRESSES + keep]!;
       this.#addLeaf(leafPosition + 1, right, firstOfRight);
@@ -160,7 +169,7 @@ export class KeyOrder implements KeyMover {
     columns[ADDRESSES + slot] = address;
     columns[HEADS + slot] = this.#arena.head(address, leaf.prefixBytes);
     leaf.count++;
-    // A key below others shares what they share with the separator; the last one may share less.
+    // Only a new last key can shorten the prefix. Any other key shares it with the keys above.
     const isDue = leaf.count === 16 || leaf.count === 64;
     const mayShorten = slot === leaf.count - 1 && leaf.prefixBytes > 0;
     if (isDue || (mayShorten && this.#sharedWithSeparator(leafPosition) < leaf.prefixBytes)) {
@@ -177,25 +186,25 @@ export class KeyOrder implements KeyMover {
     this.insertHere(id, address);
   }
 
-  /** The key of the leaf with this number now lies at `address`. */
+  /** Records that a key in the given leaf has moved to `address`. */
   keyMoved(id: number, leafNumber: number, address: number): void {
     const leaf = this.leaf(leafNumber);
     const slot = leaf.columns.subarray(0, leaf.count).indexOf(id);
     leaf.columns[ADDRESSES + slot] = address;
   }
 
-  /** Takes out the key at the position that `seek` has just found; it must be dead. */
+  /** Removes the key at the position just found by `seek`. The key must not be live. */
   removeHere(): void {
     const leaf = this.leaves[this.leafPosition]!;
     shift(leaf.columns, this.slot + 1, leaf.count, -1);
     leaf.count--;
     if (leaf.count === 0) {
-      // The first leaf has no separator to give up; it may be empty.
+      // The first leaf has no separator to release and may stay empty.
       if (this.leafPosition > 0) this.#dropLeaf(this.leafPosition);
     } else if (leaf.count < JOIN_KEYS) this.#join(this.leafPosition);
   }
 
-  // For the arena of separators, in which a leaf's number names its separator.
+  // KeyMover for the separator arena, in which a separator's id is its leaf number.
 
   moved(leafNumber: number, address: number): void {
     this.#separators[this.#positionOf(leafNumber)] = address;
@@ -211,7 +220,7 @@ export class KeyOrder implements KeyMover {
     return leaf === null || leaf === undefined ? -1 : this.leaves.indexOf(leaf);
   }
 
-  /** The key sought begins with the leaf's prefix. */
+  /** Searches within a leaf. The search key must start with the leaf's prefix. */
   #seekInLeaf(leaf: Leaf, bytes: Uint8Array, start: number, end: number): boolean {
     const { columns, prefixBytes } = leaf;
     const head = headOf(bytes, start + prefixBytes, end);
@@ -243,7 +252,10 @@ export class KeyOrder implements KeyMover {
     return false;
   }
 
-  /** Bytes that the last key of a leaf, and so every one, shares with the leaf's separator. */
+  /**
+   * Returns the length of the prefix that the leaf's last key, and therefore every key, shares with
+   * its separator.
+   */
   #sharedWithSeparator(position: number): number {
     if (position === 0) return 0;
     const separators = this.#separatorArena;
@@ -256,7 +268,7 @@ export class KeyOrder implements KeyMover {
     return order === -1 ? end - start : order >>> 1;
   }
 
-  /** Finds the prefix of a leaf and its heads anew. */
+  /** Recomputes a leaf's prefix and heads. */
   #rehead(position: number): void {
     const leaf = this.leaves[position]!;
     const { columns, count } = leaf;

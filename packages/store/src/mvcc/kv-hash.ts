@@ -1,7 +1,7 @@
 /**
- * HashKV: the checksum by which members compare their keys (docs/spec/apply.md 6.1 and 6.2). It
- * covers, in order, the revision key and the record of every revision up to a given one, except
- * those that a compaction may have deleted on one member and not yet on another.
+ * HashKV: the checksum that members use to compare their keys (docs/spec/apply.md 6.1 and 6.2). It
+ * covers the revision key and record of every revision up to a given one, in order. It excludes
+ * revisions that compaction may have deleted on one member but not yet on another.
  */
 
 import { type Crc32c, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
@@ -29,16 +29,16 @@ export interface StoredHash {
 
 const BUCKET_NAME = utf8ToBytes("key");
 
-/** Hashes that compactions have left; the compactor keeps them. */
+/** Access to the hashes that the compactor stores for past compactions. */
 interface StoredHashes {
   storedHash(revision: number): StoredHash | undefined;
 }
 
-/** A HashKV in the making. */
+/** An incremental HashKV computation. */
 export class KvHash {
   readonly #crc32c: Crc32c;
   readonly #compactRevision: number;
-  /** Of what was fed before the bytes that wait in the buffer. */
+  /** Checksum of all input except the bytes still in the buffer. */
   #checksum: number;
   readonly #buffer: Uint8Array = new Uint8Array(HASH_BUFFER_BYTES);
   #bufferedBytes = 0;
@@ -49,15 +49,15 @@ export class KvHash {
     this.#checksum = crc32c(BUCKET_NAME, 0);
   }
 
-  /** The checksum of what was fed so far. */
+  /** The checksum of all input so far. */
   get value(): number {
     this.#flush();
     return this.#checksum;
   }
 
   /**
-   * Pairs come in ascending order; none above the hashed revision. `counts` matters only at or
-   * below the compact revision.
+   * Adds a record to the hash. Records must be in ascending order and not above the hashed
+   * revision. `counts` is used only at or below the compact revision.
    */
   feed(
     key: Uint8Array,
@@ -92,12 +92,13 @@ export class KvHash {
 }
 
 /**
- * HashKV at `revision` (0: the current one), in slices, between which the store may go on. Starts
- * over when a compaction comes in between.
+ * Computes HashKV at `revision` (0 for the current one) incrementally. The store may change between
+ * slices. Restarts if a compaction occurs in between.
  *
- * Of what is at or below the compact revision, records count that keys still have at `revision`.
- * Where no key exists then, etcd counts all that are left; here those are left out that a
- * compaction is about to delete, so that two members agree whatever the progress of each.
+ * A record at or below the compact revision is included if it is still its key's value at
+ * `revision`. If no key exists at `revision`, etcd includes all remaining records. This
+ * implementation excludes those that a compaction is about to delete, so that members agree
+ * regardless of their compaction progress.
  * @throws RequestError Compacted, FutureRev.
  */
 export function* hashKv(
@@ -116,7 +117,7 @@ export function* hashKv(
     const { compactRevision } = mvcc;
     if (hashRevision < compactRevision) throw new RequestError("Compacted");
     const hash = new KvHash(crc32c, compactRevision);
-    // It matters for what is at or below the compact revision alone.
+    // Only needed for records at or below the compact revision.
     const hasLiveKeys =
       compactRevision > 0 && (yield* hasLiveKeyAt(index, hashRevision, HASH_SLICE_RECORDS));
     const slices = scanInSlices(mvcc.backend, "key", range, (key, value) => {
@@ -144,7 +145,7 @@ export function* hashKv(
   }
 }
 
-/** Does any key exist at `revision`? Of what comes between the slices, only compactions matter. */
+/** Whether any key exists at `revision`. Only a compaction between slices can affect the result. */
 export function* hasLiveKeyAt(
   index: KeyIndex,
   revision: number,

@@ -2,46 +2,60 @@
  * Sizes that bound memory and the length of one slice of work in `mvcc`.
  */
 
-/** Memory for short-lived byte arrays is taken in pieces of this size. */
+/** Size of the slabs from which short-lived byte arrays are allocated. */
 export const SLAB_BYTES = 256 * 1024;
 
-/** Keys in one leaf of the ordered index; a full leaf splits. More makes inserting slower. */
+/**
+ * Maximum keys per leaf of the ordered index. A full leaf splits. Larger leaves make inserts
+ * slower.
+ */
 export const LEAF_KEYS = 256;
 
 /** Revisions that one slice of a background deletion visits, as etcd's compaction batch does. */
 export const COMPACTION_SLICE_REVISIONS = 1000;
 
-/** Bytes of records after which it ends earlier: a few milliseconds of reading large ones. */
+/**
+ * Record bytes after which a compaction slice stops early. Takes a few milliseconds with large
+ * records.
+ */
 export const COMPACTION_SLICE_BYTES = 4 * 1024 * 1024;
 
-/** Keys that a slice of a compaction looks at to find one that existed then: about a millisecond. */
+/**
+ * Keys that a compaction slice checks when searching for a key live at its revision. Takes about a
+ * millisecond.
+ */
 export const LIVE_KEY_SLICE_KEYS = 4096;
 
-/** Records that one slice of a hash visits before it yields: about a millisecond of small ones. */
+/**
+ * Records that a hash slice visits before yielding. Takes about a millisecond with small records.
+ */
 export const HASH_SLICE_RECORDS = 500;
 
 /**
- * Bytes of values after which such a slice yields earlier. Few, since the disk may have to be waited
- * for at every page of them.
+ * Value bytes after which a hash slice yields early. Kept small because every page may require a
+ * disk read.
  */
 export const HASH_SLICE_BYTES = 128 * 1024;
 
 /** Small records are collected up to this size, and added to the checksum in one call. */
 export const HASH_BUFFER_BYTES = 64 * 1024;
 
-/** Stored compaction hashes; the oldest goes when another comes. */
+/** Number of compaction hashes kept. The oldest is evicted first. */
 export const STORED_COMPACTION_HASHES = 10;
 
 /** Keys of the first chunk of a streamed range; later chunks adapt to their encoded size. */
 export const STREAM_FIRST_CHUNK_KEYS = 10;
 
 /**
- * Bytes that a chunk should have, or the largest request where that is less: it is put together and
- * handed over in one go. A chunk ends behind the key that takes it above twice as much.
+ * Target size of a streamed range chunk, capped at the maximum request size. A chunk is built and
+ * delivered without yielding. It ends after the key that takes it above twice this size.
  */
 export const STREAM_CHUNK_BYTES = 128 * 1024;
 
-/** An answer's buffer above this size is handed over whole instead of copied to its exact size. */
+/**
+ * A response buffer above this size is handed over as is instead of being copied to an exact-size
+ * array.
+ */
 export const ANSWER_COPY_BYTES = 64 * 1024;
 
 /** A page of the index checkpoint is closed once it has this many bytes. */

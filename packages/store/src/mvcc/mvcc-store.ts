@@ -1,18 +1,18 @@
 /**
- * Keys, revisions and records: the writes of one revision, and reads at any revision that is not
- * compacted.
+ * The multi-version key store. Writes one revision at a time and reads at any revision that has not
+ * been compacted.
  *
- * Writing: `beginWrite`, any number of puts and deletes, `endWrite`. All changes share the main
- * revision `revision + 1` and are numbered by sub revision from 0; if there was none, the revision
- * stays. Everything that can fail is checked before the first change (`checkPut`), so nothing is
- * ever taken back.
+ * A write is `beginWrite`, any number of puts and deletes, and `endWrite`. Its changes share the
+ * main revision `revision + 1` and have sub revisions starting at 0. A write without changes does
+ * not advance the revision. Everything that can fail is checked before the first change
+ * (`checkPut`), so no rollback is needed.
  *
- * Each change goes to the key index, to the backend's open batch and to the event buffer, which
- * the watch hub sees when the revision is complete.
+ * Each change goes to the key index, the backend's open batch and the event buffer. The watch hub
+ * receives the events when the revision is complete.
  *
- * A long write may be left alone between two of its changes (`pauseWrite`). Its revision does not
- * exist for anybody until it is complete: who reads the current one finds what each key was before,
- * as with any older revision.
+ * A long write may be suspended between changes (`pauseWrite`). Its revision is invisible until
+ * complete: readers of the current revision see each key's previous state, as with any older
+ * revision.
  *
  * docs/spec/api.md 3.4-3.6; docs/spec/apply.md 5.1 and 5.2.
  */
@@ -30,7 +30,7 @@ import { KeyIndex } from "./key-index.ts";
 import { RecordFields, RecordReader, writeRecord } from "./record.ts";
 import { encodeRevisionKey } from "./revision-key.ts";
 
-/** One put, its bytes where they arrived. Reused by its owner. */
+/** The fields of a put, pointing into the original request bytes. Reused by its owner. */
 export class PutFields {
   keyBytes: Uint8Array = new Uint8Array(0);
   keyStart = 0;
@@ -50,14 +50,17 @@ export class PutFields {
   }
 }
 
-/** Plain counters since the store was made, read at scrape time. */
+/** Counters since the store was created, read when metrics are scraped. */
 export class MvccCounters {
-  /** Range operations, also those inside transactions and for comparisons and previous values. */
+  /**
+   * Range operations, including those in transactions and those for comparisons and previous
+   * values.
+   */
   rangesTotal = 0;
   putsTotal = 0;
   /** Delete operations, not keys. */
   deletesTotal = 0;
-  /** Transactions of more than one operation; a plain put is none. */
+  /** Transactions with more than one operation. A plain put is not counted. */
   txnsTotal = 0;
   /** Bytes of keys and values of all puts. */
   putBytesTotal = 0;
@@ -87,7 +90,10 @@ export class MvccStore implements HistoryReader {
   readonly backend: Backend;
   readonly leases: LeaseAttachments;
   readonly slab: ByteSlab = new ByteSlab();
-  /** For bodies of answers; between `finish` calls it belongs to whoever builds one. */
+  /**
+   * Shared writer for response bodies. The code building a response owns it until it calls
+   * `finish`.
+   */
   readonly writer: AnswerWriter = new AnswerWriter(this.slab);
   /** Set once by the store; null while it restores. */
   sink: RevisionSink | null = null;
@@ -95,11 +101,14 @@ export class MvccStore implements HistoryReader {
   #compactRevision = -1;
   #writeRevision = 0;
   #sub = 0;
-  /** Of a write that is paused; 0 where none is. */
+  /** Revision of the paused write, or 0 if there is none. */
   #pausedRevision = 0;
   #pausedSub = 0;
   #hasPaused = false;
-  /** For each that holds revisions: compactions at or below this one may go on. */
+  /**
+   * Active revision holds. Each allows only compactions at or below its `compactRevision` to
+   * proceed.
+   */
   readonly #holds = new Set<{ readonly compactRevision: number }>();
   readonly #events: EventBuffer;
   readonly #record: RecordFields = new RecordFields();
@@ -140,7 +149,7 @@ export class MvccStore implements HistoryReader {
     return this.#sub;
   }
 
-  /** What a read inside the open write sees: its own changes included. */
+  /** The revision for reads inside the open write, which includes the write's own changes. */
   get readRevision(): number {
     return this.#sub > 0 ? this.#writeRevision : this.#revision;
   }
@@ -155,12 +164,12 @@ export class MvccStore implements HistoryReader {
     return () => this.#holds.delete(hold);
   }
 
-  /** The same, and no compaction deletes anything at all: the index keeps its keys. */
+  /** Like `holdRevisions`, but blocks all compaction deletes, so that the index keeps its keys. */
   holdIndex(): () => void {
     return this.holdRevisions(Number.NEGATIVE_INFINITY);
   }
 
-  /** Does a compaction at this revision have to wait? */
+  /** Whether a compaction at `revision` must wait for a hold. */
   isHeld(revision: number): boolean {
     for (const { compactRevision } of this.#holds) if (compactRevision < revision) return true;
     return false;
@@ -201,7 +210,7 @@ export class MvccStore implements HistoryReader {
     return this.#revision;
   }
 
-  /** Leaves the open write alone: until `resumeWrite`, reads see the state before it. */
+  /** Suspends the open write. Until `resumeWrite`, reads see the state before it. */
   pauseWrite(): void {
     assert(this.writer.position === 0, "an answer is left unfinished over a pause");
     this.#pausedRevision = this.#writeRevision;
@@ -233,15 +242,19 @@ export class MvccStore implements HistoryReader {
   }
 
   /**
-   * The checks of a put of its own, in etcd's order; a transaction's put is checked the other way
-   * round. @throws RequestError LeaseNotFound, KeyNotFound. Changes nothing.
+   * Validates a standalone put in etcd's order, without changing anything. Puts in a transaction
+   * are checked in the opposite order.
+   * @throws RequestError LeaseNotFound, KeyNotFound.
    */
   checkPut(put: PutFields): void {
     this.#checkLease(put);
     this.#checkKeyExists(put);
   }
 
-  /** @throws RequestError KeyNotFound, LeaseNotFound. Changes nothing. */
+  /**
+   * Validates a put in a transaction, without changing anything.
+   * @throws RequestError KeyNotFound, LeaseNotFound.
+   */
   checkTxnPut(put: PutFields): void {
     this.#checkKeyExists(put);
     this.#checkLease(put);
@@ -260,8 +273,9 @@ export class MvccStore implements HistoryReader {
   }
 
   /**
-   * Writes one key; `checkPut` must have passed in this state of the store, or in the one before
-   * the transaction. If `wantsPrevious`, appends the previous record to `writer` under `tag`.
+   * Writes one key. `checkPut` must have passed against the current state or the state before the
+   * transaction. If `wantsPrevious` is set, appends the previous record to `writer` with
+   * `previousTag`.
    */
   put(put: PutFields, previousTag: number): void {
     const index = this.index;
@@ -320,14 +334,14 @@ export class MvccStore implements HistoryReader {
     this.#events.add(bytes, record.createRevision);
   }
 
-  /** Changes or records of one step of a long operation: about a millisecond. */
+  /** Changes or records per step of a long operation. Takes about a millisecond. */
   get stepKeys(): number {
     return Math.max(1, this.readSizes.sliceKeys >> 2);
   }
 
   /**
-   * Deletes a key of a lease that is about to be removed with all its keys, and so need not be
-   * detached from it.
+   * Deletes a leased key without detaching it, because the lease is about to be removed with all
+   * its keys.
    */
   deleteLeased(key: string): void {
     const bytes = latin1ToBytes(key);
@@ -374,14 +388,17 @@ export class MvccStore implements HistoryReader {
   // Reading ----------------------------------------------------------------------------------
 
   /**
-   * The record that the index says must exist; a view until the next call on the backend.
-   * @throws CorruptionError where it is missing.
+   * Returns a record that the index refers to. The view is valid until the next backend call.
+   * @throws CorruptionError if the record is missing.
    */
   recordAt(main: number, sub: number): Uint8Array {
     return requireRecord(this.backend, main, sub);
   }
 
-  /** The revision at which a request with this `revision` field reads. @throws RequestError. */
+  /**
+   * Resolves a request's `revision` field to the revision to read at.
+   * @throws RequestError.
+   */
   resolveRevision(requested: number): number {
     if (requested <= 0) return this.readRevision;
     if (requested > this.#revision) throw new RequestError("FutureRev");
@@ -402,7 +419,7 @@ export class MvccStore implements HistoryReader {
       },
       (key, record) => {
         event.read(key, record);
-        // Left by a revision bump: a record without a key is nobody's event.
+        // A record without a key comes from a revision bump and is not an event.
         return event.key === "" ? true : visit(event);
       },
     );

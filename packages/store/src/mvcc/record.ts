@@ -1,11 +1,11 @@
 /**
- * The stored record of one revision: mvccpb.KeyValue, fields in ascending order, zero and empty
- * fields absent (docs/spec/disk-format.md 6.1). A tombstone's record holds only the key.
+ * The stored record of one revision: an mvccpb.KeyValue with fields in ascending order and zero or
+ * empty fields omitted (docs/spec/disk-format.md 6.1). A tombstone's record holds only the key.
  *
  *   0a key   10 create_revision   18 mod_revision   20 version   2a value   30 lease
  *
- * Range answers and watch events splice these bytes. What must look inside does it in place,
- * through RecordReader, without an object for each record.
+ * Range responses and watch events embed these bytes directly. RecordReader reads fields in place,
+ * without allocating an object per record.
  */
 
 import { CorruptionError } from "@kvorum/base";
@@ -13,7 +13,7 @@ import { int64Size } from "@kvorum/proto";
 import type { ByteSlab } from "./byte-slab.ts";
 import { copyBytes, pairSize, writeCounter, writePair } from "./varint.ts";
 
-/** Where the fields of one record lie. Reused: valid until the next `read`. */
+/** Parses a record in place. Reusable: its fields are valid until the next `read`. */
 export class RecordReader {
   bytes: Uint8Array = new Uint8Array(0);
   keyStart = 0;
@@ -27,7 +27,7 @@ export class RecordReader {
   leaseHigh = 0;
   #position = 0;
 
-  /** @throws CorruptionError on bytes that are no record. */
+  /** @throws CorruptionError if the bytes are not a valid record. */
   read(bytes: Uint8Array): void {
     this.bytes = bytes;
     this.keyStart = this.keyEnd = 0;
@@ -70,7 +70,10 @@ export class RecordReader {
     return (BigInt(this.leaseHigh) << 32n) | BigInt(this.leaseLow >>> 0);
   }
 
-  /** Reads a length and returns the end of what it measures; the position is its start. */
+  /**
+   * Reads a length prefix and returns the field's end offset. Leaves the position at the field's
+   * start.
+   */
   #length(): number {
     const length = this.#counter();
     const end = this.#position + length;
@@ -119,7 +122,7 @@ function malformed(): CorruptionError {
   return new CorruptionError("a stored record is malformed", { file: "bucket key", offset: -1 });
 }
 
-/** What `writeRecord` makes a record of. Reused by its owner from change to change. */
+/** The input of `writeRecord`. Its owner reuses it across changes. */
 export class RecordFields {
   keyBytes: Uint8Array = new Uint8Array(0);
   keyStart = 0;
@@ -134,7 +137,7 @@ export class RecordFields {
   leaseHigh = 0;
 }
 
-/** Bytes of the record that `writeRecord` makes of the fields. */
+/** Returns the encoded size of the record. */
 export function recordSize(fields: RecordFields): number {
   const keyLength = fields.keyEnd - fields.keyStart;
   const valueLength = fields.valueEnd - fields.valueStart;
@@ -149,7 +152,7 @@ export function recordSize(fields: RecordFields): number {
   return size;
 }
 
-/** Writes the record at `position`; returns the position behind it. */
+/** Writes the record at `position` and returns the position after it. */
 export function writeRecordAt(fields: RecordFields, bytes: Uint8Array, position: number): number {
   if (fields.keyEnd !== fields.keyStart) {
     bytes[position++] = 0x0a;
@@ -180,7 +183,7 @@ export function writeRecordAt(fields: RecordFields, bytes: Uint8Array, position:
   return position;
 }
 
-/** A fresh record in memory from the slab. */
+/** Encodes a record into memory allocated from the slab. */
 export function writeRecord(fields: RecordFields, slab: ByteSlab): Uint8Array {
   const size = recordSize(fields);
   slab.reserve(size);

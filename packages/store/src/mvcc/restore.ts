@@ -16,15 +16,15 @@ import {
   subOf,
 } from "./revision-key.ts";
 
-/** Compactions that the backend knows of. */
+/** The compaction state stored in the backend. */
 export interface StoredCompactions {
-  /** The last one whose background deletion was completed; -1 if none. */
+  /** The last compaction whose background deletion finished, or -1. */
   readonly finishedRevision: number;
-  /** The last one that was asked for; above the finished one where the deletion must go on. */
+  /** The last requested compaction. If it is above `finishedRevision`, deletion must resume. */
   readonly scheduledRevision: number;
 }
 
-/** What `restoreMvcc` found. */
+/** The result of `restoreMvcc`. */
 export interface RestoredMvcc extends StoredCompactions {
   /** Revision of the index checkpoint that was used; 0 if none was. */
   readonly checkpointRevision: number;
@@ -32,7 +32,7 @@ export interface RestoredMvcc extends StoredCompactions {
   readonly checkpointError: CorruptionError | null;
 }
 
-/** @throws CorruptionError where a record cannot be read. */
+/** @throws CorruptionError if a record cannot be decoded. */
 export function restoreMvcc(
   mvcc: MvccStore,
   options: { crc32c: Crc32c; hashSeed: number },
@@ -78,13 +78,13 @@ function scanRecords(mvcc: MvccStore, fromMain: number): number {
     lastMain = main;
     record.read(value);
     const id = index.findOrAdd(value, record.keyStart, record.keyEnd);
-    // A checkpoint may know more than its revision promises.
+    // A checkpoint may contain changes newer than its revision.
     const known = index.modRevision(id);
     if (known > main || (known === main && index.modSub(id) >= subOf(key))) return true;
     if (isTombstoneKey(key)) index.set(id, main, subOf(key), 0, 0, 0, 0);
     else if (record.keyEnd === record.keyStart) {
-      // Left by a revision bump. etcd counts it as a key with an empty name, which no range can
-      // reach but HashKV sees.
+      // This record comes from a revision bump. etcd treats it as a key with an empty name, which
+      // no range can reach but HashKV includes.
       index.set(id, main, subOf(key), main, 1, 0, 0);
     } else {
       index.set(

@@ -24,7 +24,7 @@ export function encodeRevisionKey(main: number, sub: number, isTombstone = false
   return key;
 }
 
-/** @throws CorruptionError where `key` is no revision key. */
+/** @throws CorruptionError if `key` is not a valid revision key. */
 export function checkRevisionKey(key: Uint8Array): void {
   const isTombstone = key.length === REVISION_KEY_BYTES + 1 && key[17] === TOMBSTONE_MARK;
   if (
@@ -64,7 +64,7 @@ export function readUint32(bytes: Uint8Array, offset: number): number {
   );
 }
 
-/** A counter as meta keeps it: unsigned, 8 bytes big-endian. */
+/** Encodes a counter as stored in bucket `meta`: unsigned, 8 bytes, big-endian. */
 export function encodeUint64(value: number): Uint8Array {
   const bytes = new Uint8Array(8);
   writeUint32(bytes, 0, Math.floor(value / TWO_32));

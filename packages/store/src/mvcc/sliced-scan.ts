@@ -1,12 +1,12 @@
-/** Long scans in pieces, between which the store may go on. */
+/** Incremental scans. The store may change between slices. */
 
 import type { Backend, BucketName } from "../backend-port.ts";
 import { HASH_SLICE_BYTES, HASH_SLICE_RECORDS } from "./limits.ts";
 
 /**
- * Visits `start <= key < end` as `Backend.scan` does, to the end, and yields whenever
- * HASH_SLICE_RECORDS records or HASH_SLICE_BYTES bytes of values were visited and more follow.
- * Changes made meanwhile are seen where the scan has not passed their place.
+ * Visits all of `start <= key < end`, like `Backend.scan`. Yields after every HASH_SLICE_RECORDS
+ * records or HASH_SLICE_BYTES value bytes if more records follow. A change between slices is seen
+ * only if the scan has not yet passed its position.
  */
 export function* scanInSlices(
   backend: Backend,

@@ -1,12 +1,12 @@
 /**
- * Protobuf varints written and measured in place, for the few messages that the store builds by
- * hand on its hot paths. Counters are numbers below 2^53; a lease id comes as two 32-bit halves,
- * so that no bigint is made for it.
+ * In-place protobuf varint encoding and sizing, for the few messages that the store builds by hand
+ * on hot paths. Counters are numbers below 2^53. Lease ids are passed as two 32-bit halves to avoid
+ * allocating a bigint.
  */
 
 import { int64Size } from "@kvorum/proto";
 
-/** Writes the varint of a counter at `position`; returns the position behind it. */
+/** Writes a counter as a varint at `position` and returns the position after it. */
 export function writeCounter(bytes: Uint8Array, position: number, value: number): number {
   while (value > 0x7fff_ffff) {
     bytes[position++] = (value % 0x80) | 0x80;
@@ -20,7 +20,7 @@ export function writeCounter(bytes: Uint8Array, position: number, value: number)
   return position;
 }
 
-/** Bytes of the varint of a 64-bit integer given as halves of any sign. */
+/** Returns the varint size of a 64-bit integer given as two halves, signed or unsigned. */
 export function pairSize(low: number, high: number): number {
   if (high === 0) return int64Size(low >>> 0);
   const unsigned = high >>> 0;
@@ -45,7 +45,7 @@ export function writePair(bytes: Uint8Array, position: number, low: number, high
   return writeCounter(bytes, position, low);
 }
 
-/** Copies `source[start, end)` to `target` at `position`; returns the position behind it. */
+/** Copies `source[start, end)` to `target` at `position` and returns the position after it. */
 export function copyBytes(
   target: Uint8Array,
   position: number,

@@ -1,11 +1,11 @@
 /**
- * One pass through a piece of the history for up to some hundred watchers that need it: reads each
- * change once, keeps what interests one of them, and gives every watcher its share in one batch.
+ * One pass over part of the history on behalf of up to a few hundred lagging watchers. It reads
+ * each change once, keeps the matching ones, and delivers one batch to each watcher.
  *
- * A pass reads whole revisions, from the first that a participant needs up to and without
- * `endRevision`, which it sets: to the end of the history, or to where one of the limits made it
- * stop. Reading and encoding take steps, between which others may use the store and the hub. Views of the history's buffers do not outlive the visit;
- * what matches is copied.
+ * A pass reads whole revisions, from the first that any participant needs up to `endRevision`
+ * (exclusive). It sets `endRevision` to the end of the history or to the point at which it hit a
+ * limit. Reading and encoding are incremental, and the store and the hub may be used between steps.
+ * Views into the history's buffers are valid only during the visit, so matching records are copied.
  */
 
 import { assert } from "@kvorum/base";
@@ -23,29 +23,29 @@ import { WatchTable } from "./watch-table.ts";
 import type { WatchBatch, Watcher } from "./watcher.ts";
 import { ViewFlag, type WatchRange, type WatchView } from "./watcher.ts";
 
-/** A change that interests at least one view of the pass. */
+/** A change that matches at least one view in the pass. */
 interface KeptEvent {
   readonly revision: number;
   readonly key: string;
   readonly isTombstone: boolean;
   readonly isCreation: boolean;
   readonly record: Uint8Array;
-  /** Undefined until someone asks. */
+  /** Loaded lazily; undefined until then. */
   previousRecord: Uint8Array | null | undefined;
 }
 
-/** What one view sees of the pass. */
+/** The events of the pass that match one view. */
 class ViewShare {
   readonly view: WatchView;
   /** Indexes of kept events, ascending. */
   readonly kept: number[] = [];
   revisionsCount = 0;
   lastRevision = 0;
-  /** All of them encoded, once somebody asks. */
+  /** The encoded events, built on first use. */
   encoded: Uint8Array | null = null;
-  /** Where each of them starts in `encoded`. */
+  /** The offset of each event in `encoded`. */
   readonly offsets: number[] = [];
-  /** Batches made so far, by the first event that they hold. */
+  /** Cached batches, keyed by the index of their first event. */
   readonly batches = new Map<number, WatchBatch>();
 
   constructor(view: WatchView) {
@@ -67,9 +67,9 @@ export class CatchUpPass {
   #scannedCount = 0;
   #scannedRevision = 0;
   readonly #stepEvents: number;
-  /** Of this step. */
+  /** Events scanned in the current step. */
   #stepCount = 0;
-  /** Where the next step begins; null behind the last. */
+  /** Where the next step starts, or null after the last step. */
   #rest: { readonly fromRevision: number; readonly fromSub: number } | null = null;
   #isFull = false;
   /** Exclusive end of what was read. */
@@ -81,7 +81,7 @@ export class CatchUpPass {
     this.#headerRevision = history.revision;
   }
 
-  /** Registers what the watcher wants to see. Call `finish` when the pass is over. */
+  /** Adds the watcher's view to the pass. Call `finish` when the pass is over. */
   join(watcher: Watcher): void {
     const view = watcher.view;
     if (view.passRow >= 0) return;
@@ -92,7 +92,7 @@ export class CatchUpPass {
     this.#table.add(view.range);
   }
 
-  /** Reads the history from this revision on. */
+  /** Reads the history starting at `fromRevision`. */
   *read(fromRevision: number): Generator<void, void> {
     const beforeRevision = this.#headerRevision + 1;
     this.endRevision = beforeRevision;
@@ -107,7 +107,10 @@ export class CatchUpPass {
     }
   }
 
-  /** Makes the bytes that `batchFor` hands to this watcher, unless another one has needed them. */
+  /**
+   * Encodes the events that `batchFor` returns for this watcher, unless already encoded for another
+   * watcher.
+   */
   *prepare(watcher: Watcher): Generator<void, void> {
     const share = this.#shares[watcher.view.passRow]!;
     if (share.encoded !== null || share.kept.length === 0) return;
@@ -115,8 +118,8 @@ export class CatchUpPass {
   }
 
   /**
-   * The events from the watcher's next revision on, or null where there are none in this pass.
-   * Watchers of one view get views of the same bytes, each from where it needs them. `prepare` comes
+   * Returns the events starting at the watcher's next revision, or null if this pass has none.
+   * Watchers of the same view share the encoded bytes, each from its own offset. Call `prepare`
    * first.
    */
   batchFor(watcher: Watcher): WatchBatch | null {
@@ -138,8 +141,9 @@ export class CatchUpPass {
   }
 
   /**
-   * The same batch as it waits for a sink that refused it: stamped with how far the watcher will
-   * have been served when it is taken, and in memory of its own where it would pin much more.
+   * Returns the version of a batch to queue for a sink that rejected it. Its header revision is the
+   * watcher's progress once the batch is accepted. Its events are copied if they would otherwise
+   * pin a much larger buffer.
    */
   refusedForm(batch: WatchBatch): WatchBatch {
     let refused = this.#refused.get(batch);
@@ -252,7 +256,7 @@ export class CatchUpPass {
     return bytes;
   }
 
-  /** The event as the view sees it, valid until the next call. */
+  /** Returns the event's parts for this view. The result is valid until the next call. */
   #parts(share: ViewShare, index: number): EventParts {
     const event = this.#kept[index]!;
     const withPrevious = (share.view.flags & ViewFlag.prevKv) !== 0;

@@ -1,7 +1,7 @@
 /**
- * Events in the bytes of a WatchResponse: field 11, each an mvccpb.Event { type 1, kv 2,
- * prev_kv 3 }. Stored records are spliced in as they are; a tombstone, which is stored with its
- * key alone, gets mod_revision behind it.
+ * Encodes events as field 11 of a WatchResponse, each an mvccpb.Event { type 1, kv 2, prev_kv 3 }.
+ * Stored records are embedded unchanged. A tombstone is stored with only its key, so mod_revision
+ * is appended to it.
  */
 
 import { assert, EMPTY_BYTES } from "@kvorum/base";
@@ -14,10 +14,10 @@ const KV_FIELD = (2 << 3) | 2;
 const PREV_KV_FIELD = (3 << 3) | 2;
 const MOD_REVISION_FIELD = 3 << 3;
 const DELETE = 1;
-/** A fragment's own flag, field 7, in the response. */
+/** Size of the response's `fragment` flag (field 7). */
 const FRAGMENT_FLAG_BYTES = 2;
 
-/** What an event is made of. */
+/** The inputs for encoding an event. */
 export interface EventParts {
   readonly revision: number;
   readonly isTombstone: boolean;
@@ -25,14 +25,14 @@ export interface EventParts {
   readonly previousRecord: Uint8Array | null;
 }
 
-/** Parts that change from event to event: one object for many of them. */
+/** A mutable EventParts, reused across events. */
 export class EventScratch implements EventParts {
   revision = 0;
   isTombstone = false;
   record: Uint8Array = EMPTY_BYTES;
   previousRecord: Uint8Array | null = null;
 
-  /** Lets go of the records. */
+  /** Releases the references to the records. */
   clear(): void {
     this.record = EMPTY_BYTES;
     this.previousRecord = null;
@@ -52,12 +52,12 @@ function eventLength(event: EventParts): number {
   return length;
 }
 
-/** Bytes that writeEventField writes. */
+/** Returns the number of bytes that writeEventField writes. */
 export function sizeEventField(event: EventParts): number {
   return 1 + lengthDelimited(eventLength(event));
 }
 
-/** Writes the event as one element of field 11; returns the position behind it. */
+/** Writes the event as one element of field 11 and returns the position after it. */
 export function writeEventField(target: Uint8Array, position: number, event: EventParts): number {
   const { record, previousRecord } = event;
   target[position++] = EVENTS_FIELD;
@@ -81,7 +81,7 @@ export function writeEventField(target: Uint8Array, position: number, event: Eve
   return position;
 }
 
-/** One event alone, in memory of its own. */
+/** Encodes a single event into a new buffer. */
 export function encodeEventField(event: EventParts): Uint8Array {
   const bytes = new Uint8Array(sizeEventField(event));
   assert(writeEventField(bytes, 0, event) === bytes.length, "size of an encoded event");
@@ -89,12 +89,12 @@ export function encodeEventField(event: EventParts): Uint8Array {
 }
 
 /**
- * Cuts the events of a response that is too large for one message, greedily, at least one event a
- * piece. Null where it goes out whole: it is below the threshold or holds a single event. Every
- * piece repeats header and watch id, and all but the last set `fragment`. The pieces are views.
- *
- * @param options.overheadBytes - the response without its events, that is header and watch id.
- * @param options.thresholdBytes - a response or piece stays below it where it can.
+ * Greedily splits the events of an oversized response into fragments of at least one event each.
+ * Returns null if the response is below the threshold or has a single event. Every fragment repeats
+ * the header and watch id, and all but the last set `fragment`. The fragments are views into
+ * `events`.
+ * @param options.overheadBytes - size of the response without its events (header and watch id).
+ * @param options.thresholdBytes - responses and fragments stay below this size if possible.
  */
 export function fragmentEvents(options: {
   readonly events: Uint8Array;

@@ -1,6 +1,6 @@
 /**
- * Events that wait for those of the next revisions, to go to the watchers of one view together:
- * many watchers of many revisions then cost one response each, not one for every revision.
+ * Coalesces the events of consecutive revisions for the watchers of one view, so that each watcher
+ * gets one response instead of one per revision.
  */
 
 import { HELD_BYTES } from "./watch-limits.ts";
@@ -17,7 +17,7 @@ export class HeldEvents {
     this.#sizeBytes = first.events.length;
   }
 
-  /** Takes the events of the next revision. False: there is no room for them. */
+  /** Appends the events of the next revision. Returns false if they do not fit. */
   add(batch: WatchBatch): boolean {
     if (this.#sizeBytes + batch.events.length > HELD_BYTES) return false;
     this.#batches.push(batch);
@@ -25,7 +25,7 @@ export class HeldEvents {
     return true;
   }
 
-  /** Everything as one batch. */
+  /** Returns all held events as one batch. */
   joined(): WatchBatch {
     const last = this.#batches[this.#batches.length - 1]!;
     if (this.#batches.length === 1) return last;

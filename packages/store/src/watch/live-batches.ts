@@ -1,8 +1,8 @@
 /**
- * The events of one revision, encoded as its watchers want them: each event at most once with and
- * once without its previous record, and views that see all of them share one batch. One object
- * serves all revisions, one after the other. Small events are cut from slabs: whoever keeps a
- * batch for long copies it.
+ * Encodes the events of one revision for its watchers. Each event is encoded at most once with and
+ * once without its previous record, and views that match all events share one batch. The object is
+ * reused across revisions. Small events are allocated from slabs, so copy a batch before retaining
+ * it for long.
  */
 
 import { assert } from "@kvorum/base";
@@ -25,7 +25,7 @@ export class LiveBatches {
     this.#events = events;
   }
 
-  /** Lets go of the revision. */
+  /** Releases the current revision's data. */
   end(): void {
     this.#events = null;
     this.#wholePlain = null;
@@ -35,7 +35,10 @@ export class LiveBatches {
     if (this.#withPrevious.length > 0) this.#withPrevious = [];
   }
 
-  /** The batch of these events (indexes ascending, at least one) for a view with these flags. */
+  /**
+   * Returns the batch of the given events for a view with `flags`. `indexes` must be ascending and
+   * non-empty.
+   */
   batch(flags: number, indexes: readonly number[]): WatchBatch {
     const isWhole = indexes.length === this.#events!.eventsCount;
     if (!isWhole) return this.#join(flags, indexes);
@@ -65,7 +68,9 @@ export class LiveBatches {
     return { revision, headerRevision: revision, events, eventsCount: indexes.length };
   }
 
-  /** A creation has no previous record, so both of its forms are the same bytes. */
+  /**
+   * Whether to include prev_kv. A creation has no previous record, so both encodings are identical.
+   */
   #hasPrevious(flags: number, i: number): boolean {
     const events = this.#events!;
     return (flags & ViewFlag.prevKv) !== 0 && events.createRevision(i) !== events.revision;

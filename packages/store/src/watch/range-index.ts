@@ -1,20 +1,20 @@
 /**
- * Which half-open ranges of keys contain a key: a balanced tree ordered by (begin, end) in which
- * each node knows the greatest end below it. Keys are latin1 strings; an open end is OPEN_END,
- * which sorts behind every key.
+ * An interval tree that finds the half-open key ranges containing a key. It is ordered by (begin,
+ * end), and each node stores the greatest end in its subtree. Keys are latin1 strings. An open end
+ * is OPEN_END, which sorts after every key.
  *
- * Invariants: AVL balance, so the depth stays below 1.45 log2(n) whatever the order of inserts;
- * (begin, end) is unique; maxEnds[node] is the greatest end in the subtree of node.
- * Nodes are rows of parallel arrays, not objects, so that 100 000 ranges cost the garbage
- * collector a handful of arrays. Row 0 is the empty tree.
+ * Invariants: the tree is AVL-balanced, so its depth stays below 1.45 log2(n) for any insertion
+ * order; (begin, end) is unique; maxEnds[node] is the greatest end in node's subtree. Nodes are
+ * rows of parallel arrays rather than objects, so 100 000 ranges are only a few arrays to the
+ * garbage collector. Row 0 is the empty tree.
  *
- * Costs: insert, remove and find O(log n); a query O(k log n) at worst for k results, and close to
- * O(log n + k) in practice.
+ * Insert, remove and find take O(log n). A query with k results takes O(k log n) at worst, and
+ * close to O(log n + k) in practice.
  */
 
 import { assert } from "@kvorum/base";
 
-/** Behind every latin1 key, and behind the empty string. */
+/** Sorts after every latin1 key, including the empty string. */
 export const OPEN_END = "\u0100";
 
 const INITIAL_ROWS = 16;
@@ -27,7 +27,7 @@ export class RangeIndex<T> {
   #left = new Int32Array(INITIAL_ROWS);
   #right = new Int32Array(INITIAL_ROWS);
   #height = new Uint8Array(INITIAL_ROWS);
-  /** Rows given back, chained through #left; 0 ends the chain. */
+  /** Head of the free row list, linked through #left and terminated by 0. */
   #free = 0;
   #rowsUsed = 1;
   #root = 0;
@@ -48,13 +48,13 @@ export class RangeIndex<T> {
     return undefined;
   }
 
-  /** The range must not be there yet. */
+  /** Inserts a range, which must not be present. */
   insert(begin: string, end: string, value: T): void {
     this.#root = this.#insertBelow(this.#root, begin, end, value);
     this.#size++;
   }
 
-  /** The range must be there. */
+  /** Removes a range, which must be present. */
   remove(begin: string, end: string): void {
     this.#root = this.#removeBelow(this.#root, begin, end);
     this.#size--;
@@ -143,7 +143,9 @@ export class RangeIndex<T> {
     return this.#balance(successor);
   }
 
-  /** The tree below `node` without its first row, which stays allocated. */
+  /**
+   * Detaches the leftmost node of the subtree without freeing it. Returns the subtree's new root.
+   */
   #detachFirst(node: number): number {
     const left = this.#left[node]!;
     if (left === 0) return this.#right[node]!;
@@ -151,7 +153,10 @@ export class RangeIndex<T> {
     return this.#balance(node);
   }
 
-  /** Restores balance and derived fields of a node whose children are right. Returns the root. */
+  /**
+   * Rebalances a node whose children are valid and updates its derived fields. Returns the
+   * subtree's new root.
+   */
   #balance(node: number): number {
     const heights = this.#height;
     const left = this.#left[node]!;

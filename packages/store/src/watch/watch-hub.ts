@@ -1,24 +1,25 @@
 /**
- * Watchers and what they are owed. `publish` hands every revision to the watchers that are up to
- * date, at the cost of one call each; `catchUp`, called in slices, serves those that are not: who
- * asked for the past, whose sink was full, and everybody after a snapshot was installed.
+ * Delivers events to watchers. `publish` delivers each revision to the synced watchers, at the cost
+ * of one call each. `catchUp` runs in slices and serves the unsynced ones: watchers that started at
+ * a past revision, watchers whose sink was full, and all watchers after a snapshot is installed.
  *
- * For each watcher, whatever happens to it in between: every event that its range and filters let
- * through, from its start revision on, exactly once, in order of (revision, sub revision), all
- * events of a revision in one batch; or `compacted`, when what it needs next is gone.
+ * Each watcher receives every event that matches its range and filters from its start revision,
+ * exactly once, in (revision, sub revision) order, with all events of a revision in one batch. If
+ * the next events it needs have been compacted, it receives `compacted` instead.
  *
- * Invariants: `#nextRevision` is one more than the last revision published. A synced watcher has
- * been offered everything below it. Sinks are called from `publish` and `catchUp` alone, so never
- * from inside `watch`: an answer that a watch was created always comes first.
+ * Invariants: `#nextRevision` is the last published revision plus one, and a synced watcher has
+ * been offered everything below it. Sinks are called only from `publish` and `catchUp`, never from
+ * `watch`, so the created response always comes first.
  *
- * Between `hold` and `release` the events of successive revisions are gathered for each view and
- * handed over as one batch.
+ * Between `hold` and `release`, the events of consecutive revisions are coalesced per view and
+ * delivered as one batch.
  *
- * A revision of very many changes comes in parts (`gather`), which are only looked through for the
- * views that they concern. Once it exists, the watchers of these read it from the history.
+ * A revision with many changes arrives in parts (`gather`), which are only scanned to find the
+ * affected views. Once the revision is complete, the watchers of those views read it from the
+ * history.
  *
- * Not here: watch ids, streams, created and canceled responses, progress timers, permissions.
- * docs/spec/api.md 4. Limits: watch-limits.ts.
+ * This module does not handle watch ids, streams, created and canceled responses, progress timers
+ * or permissions. docs/spec/api.md 4. Limits: watch-limits.ts.
  */
 
 import { assert } from "@kvorum/base";
@@ -50,9 +51,12 @@ import { WatcherHeap, WatcherQueue } from "./watcher-queue.ts";
 export interface WatchOptions {
   /** As in the request; empty means 0x00. The bytes are copied. */
   readonly key: Uint8Array;
-  /** Empty: `key` alone; one byte 0x00: everything from `key`; else exclusive. */
+  /**
+   * Empty selects only `key`; a single 0x00 byte selects all keys from `key`; anything else is an
+   * exclusive end.
+   */
   readonly rangeEnd: Uint8Array;
-  /** 0: what changes from now on. Otherwise inclusive, past or future. */
+  /** The first revision to deliver, past or future. 0 means changes after the current revision. */
   readonly startRevision: number;
   readonly noPut: boolean;
   readonly noDelete: boolean;
@@ -61,25 +65,31 @@ export interface WatchOptions {
   readonly sink: WatchSink;
 }
 
-/** What `catchUp` leaves behind: nothing; only refused batches; or history still to be read. */
+/**
+ * The work left after `catchUp`: none ("idle"), only rejected batches ("blocked"), or history to
+ * read ("behind").
+ */
 export type CatchUpState = "idle" | "blocked" | "behind";
 
-/** Figures under etcd's metrics. Plain counters; the stream ones are kept by the caller. */
+/** Values for etcd's watch metrics. The caller keeps the stream counters. */
 export interface WatchCounters {
   /** etcd_debugging_mvcc_watcher_total */
   readonly watchersCount: number;
   /** etcd_debugging_mvcc_slow_watcher_total: behind or blocked. */
   readonly slowWatchersCount: number;
-  /** etcd_debugging_mvcc_events_total: events that sinks took. */
+  /** etcd_debugging_mvcc_events_total: events accepted by sinks. */
   readonly eventsTotal: number;
-  /** Events in batches that sinks refused and that are offered again. */
+  /** Events in batches that sinks rejected and that await a retry. */
   readonly refusedEventsCount: number;
 }
 
-/** A pass of catching up, which may take several calls of `catchUp`. */
+/** A catch-up pass in progress, which may span several calls to `catchUp`. */
 interface RunningPass {
   readonly pass: CatchUpPass;
-  /** In no queue; those from `servedCount` on are still to be served. */
+  /**
+   * The watchers in the pass, which are in no queue. Those at or after `servedCount` have not been
+   * served yet.
+   */
   readonly participants: readonly Watcher[];
   servedCount: number;
   readonly fromRevision: number;
@@ -87,12 +97,14 @@ interface RunningPass {
   readonly steps: Generator<void, boolean>;
 }
 
-/** A watcher that ceased to be synced while sinks ran. */
+/** A watcher that stopped being synced during a delivery. */
 interface Leaver {
   readonly watcher: Watcher;
-  /** What its sink refused; null where it was canceled, or there was no time for it. */
+  /**
+   * The batch its sink rejected. Null if the watcher was canceled or the delivery budget ran out.
+   */
   readonly refused: WatchBatch | null;
-  /** Of the events that it did not get. */
+  /** The first revision that was not delivered. */
   readonly firstRevision: number;
 }
 
@@ -108,12 +120,12 @@ export class WatchHub implements RevisionSink {
   #eventsTotal = 0;
   #refusedEventsCount = 0;
   #refusedBytes = 0;
-  /** Inside `publish` or `catchUp`, where sinks run. */
+  /** True inside `publish` or `catchUp`, while sinks may run. */
   #isDelivering = false;
-  /** Inside `publish`: members of views must not move. */
+  /** True inside `publish`, while the member lists of views must not change. */
   #isPublishing = false;
 
-  // Scratch of publish, empty between calls.
+  // Scratch space for `publish`, empty between calls.
   readonly #batches = new LiveBatches();
   readonly #matches: WatchRange[] = [];
   readonly #touched: WatchView[] = [];
@@ -121,14 +133,14 @@ export class WatchHub implements RevisionSink {
   readonly #leavers: Leaver[] = [];
   readonly #arrivals: Watcher[] = [];
 
-  /** How many more watchers may be served in this turn. */
+  /** Number of watchers that may still be served in this event-loop iteration. */
   #turnWatchersLeft = 0;
   readonly #turnWatchers: number;
   #isHolding = false;
-  /** What the synced watchers of a view have not been handed yet. */
+  /** Events not yet delivered to each view's synced watchers. */
   readonly #held = new Map<WatchView, HeldEvents>();
 
-  /** While a revision is gathered: the views that it concerns. */
+  /** The views affected by the revision being gathered. */
   readonly #gathered = new Set<WatchView>();
   #isGathering = false;
 
@@ -147,7 +159,7 @@ export class WatchHub implements RevisionSink {
     this.#nextRevision = options.history.revision + 1;
   }
 
-  /** Watchers that `catchUp` has to serve; without them there is no need to call it. */
+  /** Number of watchers that `catchUp` must serve. If 0, there is no need to call it. */
   get slowWatchersCount(): number {
     const { participants, servedCount } = this.#running ?? NO_PASS;
     return this.#behind.size + this.#blocked.size + participants.length - servedCount;
@@ -162,14 +174,15 @@ export class WatchHub implements RevisionSink {
     };
   }
 
-  /** The last revision published: every synced watcher has been offered all up to it. */
+  /** The last published revision. Every synced watcher has been offered all events up to it. */
   get revision(): number {
     return this.#nextRevision - 1;
   }
 
   /**
-   * Starts a watch. Never calls the sink. A start revision that is compacted is no error here:
-   * `catchUp` reports it. Ask `watchRefusal` first; what it refuses is a bug here.
+   * Starts a watch. Never calls the sink. A compacted start revision is not an error here;
+   * `catchUp` reports it. The caller must check `watchRefusal` first, because a watch that it
+   * rejects fails an assertion here.
    */
   watch(options: WatchOptions): Watcher {
     const refusal = watchRefusal(options);
@@ -189,8 +202,9 @@ export class WatchHub implements RevisionSink {
       view,
       nextRevision: startRevision === 0 ? this.#nextRevision : startRevision,
     });
-    // A start revision that was asked for and not reached is future even where it is the very
-    // next: until then the watcher must get no progress mark, since that would be older.
+    // A requested start revision that has not been reached is in the future, even if it is the next
+    // one. Until then the watcher must not get a progress notification, which would carry an older
+    // revision.
     if (startRevision >= this.#nextRevision) {
       watcher.state = WatcherState.future;
       this.#future.push(watcher);
@@ -202,7 +216,7 @@ export class WatchHub implements RevisionSink {
     return watcher;
   }
 
-  /** Ends a watch; its sink is not called again. Without effect on one that ended before. */
+  /** Cancels a watch. Its sink is not called again. Does nothing if the watch is already closed. */
   cancel(watcher: Watcher): void {
     const state = watcher.state;
     if (state === WatcherState.gone) return;
@@ -227,30 +241,30 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * True when every event up to `revision` that the watcher may see has been taken by its sink and
-   * its start revision is reached: a progress mark of that revision is right for it.
+   * Whether the watcher has reached its start revision and its sink has accepted all matching
+   * events up to `revision`. If so, a progress notification at that revision is valid.
    */
   isSynced(watcher: Watcher): boolean {
     return watcher.state === WatcherState.synced && !this.#held.has(watcher.view);
   }
 
   /**
-   * From now on events wait for `release`. To be called where several revisions may be published
-   * in one turn of the event loop, and `release` at its end.
+   * Buffers events until `release`. Call it if several revisions may be published in one event-loop
+   * iteration, and call `release` at the end of that iteration.
    */
   hold(): void {
     this.#isHolding = true;
     this.#turnWatchersLeft = this.#turnWatchers;
   }
 
-  /** Hands over what was published since `hold`. */
+  /** Delivers the events published since `hold`. */
   release(): void {
     this.#isHolding = false;
     this.#deliverHeld();
     if (this.#arrivals.length > 0 && !this.#isGathering) this.#settleArrivals();
   }
 
-  /** Hands a new revision to everybody who is up to date. */
+  /** Delivers a new revision to all synced watchers. */
   publish(events: RevisionEvents): void {
     assert(!this.#isDelivering, "publish inside a delivery");
     if (events.revision < this.#nextRevision) {
@@ -260,7 +274,7 @@ export class WatchHub implements RevisionSink {
     if (this.#watchersCount === 0) return;
     if (!this.#isHolding) this.#turnWatchersLeft = this.#turnWatchers;
     if (this.#future.firstRevision <= events.revision) {
-      // Whoever begins here must not get what others still have to.
+      // Flush first, so that watchers starting here do not receive older held events.
       this.#deliverHeld();
       while (this.#future.firstRevision <= events.revision) this.#join(this.#future.pop());
     }
@@ -305,7 +319,7 @@ export class WatchHub implements RevisionSink {
     this.#settleArrivals();
   }
 
-  /** The synced watchers of the view go on from this revision, out of the history. */
+  /** Makes the view's synced watchers catch up from the history, starting at `revision`. */
   #leaveBehind(view: WatchView, revision: number): void {
     const { members } = view;
     view.members = null;
@@ -316,9 +330,11 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Serves some of the watchers that are not up to date, for a few milliseconds at most. "behind":
-   * call again soon, after other work had its turn. "blocked": call again when a sink has room,
-   * or about 10 ms later. "idle": `publish`, `watch` or `resynchronise` must come first.
+   * Serves some unsynced watchers, for at most a few milliseconds. The result says when to call
+   * again:
+   * - "behind": soon, after yielding to other work.
+   * - "blocked": when a sink has capacity, or after about 10 ms.
+   * - "idle": only after `publish`, `watch` or `resynchronise`.
    */
   catchUp(): CatchUpState {
     assert(!this.#isDelivering, "catchUp inside a delivery");
@@ -333,10 +349,9 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * After a snapshot replaced the store: every watcher catches up from where it is. Nothing that
-   * was delivered comes again.
-   *
-   * @param history - the store's new one; left out where it is the same object as before.
+   * Makes every watcher catch up from its current position after a snapshot has replaced the store.
+   * No event is delivered twice.
+   * @param history - the store's new history. Omit it if the object has not changed.
    */
   resynchronise(history: HistoryReader = this.#history): void {
     assert(!this.#isDelivering, "resynchronise inside a delivery");
@@ -405,7 +420,7 @@ export class WatchHub implements RevisionSink {
     touched.length = 0;
   }
 
-  /** Hands the events of a revision to the synced watchers of the view, or holds them. */
+  /** Delivers a revision's events to the view's synced watchers, or buffers them during a hold. */
   #offer(view: WatchView, batch: WatchBatch): void {
     if (!this.#isHolding) {
       this.#deliver(view, batch, batch.revision);
@@ -428,10 +443,13 @@ export class WatchHub implements RevisionSink {
     if (this.#leavers.length > 0) this.#settleLeavers();
   }
 
-  /** Members do not move meanwhile: who leaves or is refused is settled after the delivery. */
+  /**
+   * Delivers a batch without changing the member list. Watchers that leave or reject the batch are
+   * handled afterwards.
+   */
   #deliver(view: WatchView, batch: WatchBatch, firstRevision: number): void {
     const { members } = view;
-    // All may have been canceled since their events were held.
+    // All watchers may have been canceled since the events were buffered.
     if (members === null) return;
     let takenCount = 0;
     for (let i = 0; i < members.length; i++) {
@@ -450,7 +468,8 @@ export class WatchHub implements RevisionSink {
   }
 
   #settleLeavers(): void {
-    // Events of the live path are cut from slabs, which a batch must not pin while it waits.
+    // Live events are allocated from slabs. Copy a rejected batch so that it does not pin one while
+    // it waits.
     let shared: WatchBatch | null = null;
     let own: WatchBatch | null = null;
     for (const { watcher, refused, firstRevision } of this.#leavers) {
@@ -484,7 +503,7 @@ export class WatchHub implements RevisionSink {
       const watcher = this.#blocked.take();
       if (watcher === undefined) break;
       const batch = watcher.refused!;
-      // In no queue while the sink runs, which may cancel it.
+      // Keep the watcher out of all queues while the sink runs, because the sink may cancel it.
       watcher.state = WatcherState.arriving;
       const isTaken = watcher.sink.deliver(watcher, batch);
       if (this.#isStill(watcher, WatcherState.gone)) continue;
@@ -508,7 +527,7 @@ export class WatchHub implements RevisionSink {
       if (this.#running === null) return hasProgress;
     }
     const running: RunningPass = this.#running;
-    // Some of what it is still to read may be deleted.
+    // Compaction may have deleted history that the pass has yet to read.
     if (!running.isRead && this.#history.compactRevision > running.fromRevision) {
       this.#giveUpPass();
       return true;
@@ -520,7 +539,7 @@ export class WatchHub implements RevisionSink {
     return step.value;
   }
 
-  /** Those who were not served wait for another pass. */
+  /** Aborts the running pass and requeues the watchers that were not served. */
   #giveUpPass(): void {
     if (this.#running === null) return;
     const { pass, participants, servedCount } = this.#running;
@@ -532,8 +551,8 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Chooses the watcher that waits longest and others near it. Without a pass, returns whether there
-   * was progress.
+   * Starts a pass for the next lagging watcher and others at nearby revisions. If no pass is
+   * started, returns whether there was progress.
    */
   #beginPass(): boolean {
     const participants: Watcher[] = [];
@@ -548,7 +567,7 @@ export class WatchHub implements RevisionSink {
     }
     if (first === undefined) return hasProgress;
     if (first.nextRevision >= this.#nextRevision) {
-      // The store went back below it when a snapshot was installed.
+      // Installing a snapshot moved the store back to before this watcher's revision.
       this.#place(first);
       return true;
     }
@@ -617,9 +636,9 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Whose turn it is. Every other pass serves the one furthest behind: it meets others on its way,
-   * and from there they go on together, at the cost of one. In between, turns are first come first
-   * served, so that a long way back keeps nobody waiting.
+   * Picks the next lagging watcher. Every other pass serves the one furthest behind, which picks up
+   * other watchers as it advances so that they share the cost. The passes in between are first
+   * come, first served, so that a watcher far behind does not starve the others.
    */
   #takeBehind(): Watcher | undefined {
     this.#isTurnOfLowest = !this.#isTurnOfLowest;
@@ -634,7 +653,10 @@ export class WatchHub implements RevisionSink {
 
   // Places of watchers -----------------------------------------------------------------------
 
-  /** Puts a watcher that is nowhere where its next revision says. */
+  /**
+   * Adds a detached watcher to the behind queue, its view or the future heap, depending on its next
+   * revision.
+   */
   #place(watcher: Watcher): void {
     if (watcher.nextRevision < this.#nextRevision) {
       watcher.state = WatcherState.behind;
@@ -647,8 +669,8 @@ export class WatchHub implements RevisionSink {
   }
 
   /**
-   * Keeps a refused batch for another try, or only the place to read it from again where that
-   * would be too much. Returns whether it was kept.
+   * Keeps a rejected batch for a retry. If that would exceed REFUSED_BYTES, rewinds the watcher to
+   * re-read it from the history instead. Returns whether the batch was kept.
    */
   #block(watcher: Watcher, refused: { batch: WatchBatch; firstRevision: number }): boolean {
     const { batch, firstRevision } = refused;
@@ -677,7 +699,8 @@ export class WatchHub implements RevisionSink {
 
   #join(watcher: Watcher): void {
     if (this.#isGathering || this.#held.has(watcher.view)) {
-      // Its view may have been passed over by now, or holds what is too old for it.
+      // Defer joining: the gather may already have skipped the view, or the view holds events too
+      // old for this watcher.
       watcher.state = WatcherState.arriving;
       this.#arrivals.push(watcher);
       return;
@@ -700,7 +723,7 @@ export class WatchHub implements RevisionSink {
     if (members.length === 0) watcher.view.members = null;
   }
 
-  /** The last of a watcher: its view goes with its last watcher. */
+  /** Releases a closed watcher, and drops its view if it was the last one. */
   #forget(watcher: Watcher): void {
     this.#releaseRefused(watcher);
     this.#watchersCount--;
@@ -708,7 +731,7 @@ export class WatchHub implements RevisionSink {
     if (watcher.view.watchersCount === 0) this.#table.dropView(watcher.view);
   }
 
-  /** Re-reads a state that a sink may have changed; the compiler would take it for known. */
+  /** Re-reads a state that a sink may have changed, bypassing TypeScript's narrowing. */
   #isStill(watcher: Watcher, state: number): boolean {
     return watcher.state === state;
   }
@@ -716,5 +739,5 @@ export class WatchHub implements RevisionSink {
 
 const ONLY_FIRST: readonly number[] = [0];
 const NO_PASS = { participants: [], servedCount: 0 };
-/** Scratch arrays beyond this are let go after the revision that needed them. */
+/** Scratch arrays longer than this are released after the revision that needed them. */
 const KEPT_SCRATCH_ROWS = 1024;

@@ -1,17 +1,17 @@
 /**
- * Why a watch cannot be created, in the words that WatchResponse.cancel_reason carries.
- * docs/spec/api.md 4.2; the reasons that concern authentication are the server's.
+ * Reasons for rejecting a watch, as sent in WatchResponse.cancel_reason. docs/spec/api.md 4.2. The
+ * server handles authentication-related reasons.
  */
 
 import { compareBytes } from "@kvorum/base";
 import { errorTable } from "@kvorum/proto";
 
-/** Of the stream's own bookkeeping: the hub does not look at watch ids. */
+/** Reported by the stream, because the hub does not track watch ids. */
 export const DUPLICATE_WATCH_ID = "mvcc: duplicate watch ID provided on the WatchStream";
 
 const RANGE_IS_EMPTY = "mvcc: watcher range is empty";
 
-/** The cancel_reason to refuse the watch with, or null where the hub will take it. */
+/** Returns the cancel_reason for rejecting the watch, or null if the hub will accept it. */
 export function watchRefusal(request: {
   readonly key: Uint8Array;
   readonly rangeEnd: Uint8Array;

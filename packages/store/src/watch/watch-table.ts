@@ -1,16 +1,19 @@
 /**
- * Which watchers an event concerns. A range is a set of keys that somebody watches; a view is a
- * range seen through filters, with or without previous values. Watchers of one view see the same
- * bytes, so an event is encoded once for a view and then costs one call for each of its watchers.
+ * Maps events to watchers. A range is a watched set of keys. A view is a range combined with
+ * filters and the prev_kv option. Watchers of one view receive the same bytes, so an event is
+ * encoded once per view and then costs one call per watcher.
  *
- * Ranges of one key are found by a map, all others by an interval tree.
+ * Single-key ranges are stored in a map, and all others in an interval tree.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
 import { OPEN_END, RangeIndex } from "./range-index.ts";
 import { WatchRange, WatchView } from "./watcher.ts";
 
-/** The keys of a request as a range: empty key is 0x00; range_end 0x00 is open. */
+/**
+ * Converts a request's keys to a range. An empty key means 0x00, and a range_end of 0x00 is
+ * open-ended.
+ */
 export function watchedKeys(
   key: Uint8Array,
   rangeEnd: Uint8Array,
@@ -25,7 +28,7 @@ export class WatchTable {
   readonly #exact = new Map<string, WatchRange>();
   readonly #ranges = new RangeIndex<WatchRange>();
 
-  /** The view, created where nobody has it yet. */
+  /** Returns the view for this range and flags, creating it if necessary. */
   view(begin: string, end: string | null, flags: number): WatchView {
     let range = end === null ? this.#exact.get(begin) : this.#ranges.find(begin, end);
     if (range === undefined) {
@@ -41,7 +44,7 @@ export class WatchTable {
     return view;
   }
 
-  /** Forgets a view without watchers, and its range with its last view. */
+  /** Removes a view that has no watchers, and its range if it was the last view. */
   dropView(view: WatchView): void {
     const range = view.range;
     if (range.firstView === view) range.firstView = view.next;

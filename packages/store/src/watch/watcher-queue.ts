@@ -1,7 +1,7 @@
 /**
- * Two containers of watchers: a first-in-first-out queue from whose front part some can be taken
- * out of turn, and a heap by revision. Watchers that went away stay in the queue until they come
- * up or outnumber the others.
+ * Two watcher containers: a FIFO queue that allows out-of-order removal near its front, and a heap
+ * ordered by revision. Canceled watchers stay in the queue until they reach the front or outnumber
+ * the others.
  */
 
 import { type Watcher, WatcherState } from "./watcher.ts";
@@ -13,7 +13,7 @@ export class WatcherQueue {
   #head = 0;
   #goneCount = 0;
 
-  /** Watchers in the queue that are not gone. */
+  /** Number of queued watchers that are not in state `gone`. */
   get size(): number {
     return this.#items.length - this.#head - this.#goneCount;
   }
@@ -22,7 +22,7 @@ export class WatcherQueue {
     this.#items.push(watcher);
   }
 
-  /** Tells the queue that a watcher in it has become `gone`. */
+  /** Notifies the queue that one of its watchers has become `gone`. */
   noteGone(): void {
     this.#goneCount++;
     if (this.#goneCount < MIN_DEAD_TO_SWEEP || this.#goneCount * 2 < this.#items.length) return;
@@ -48,8 +48,8 @@ export class WatcherQueue {
   }
 
   /**
-   * The watcher with the lowest next revision among the first `maxExamined` of the queue, or
-   * undefined. The others keep their turn.
+   * Removes and returns the watcher with the lowest next revision among the first `maxExamined`, or
+   * undefined. The others keep their order.
    */
   takeLowest(maxExamined: number): Watcher | undefined {
     const items = this.#items;
@@ -69,8 +69,8 @@ export class WatcherQueue {
   }
 
   /**
-   * Takes watchers whose next revision lies in from..to (inclusive) into `out`, until that holds
-   * `maxTaken` or `maxExamined` were looked at. The others keep their turn.
+   * Moves watchers whose next revision is within from..to (inclusive) to `out`. Stops when `out`
+   * holds `maxTaken` watchers or `maxExamined` have been examined. The others keep their order.
    */
   takeWithin(
     range: { from: number; to: number; maxTaken: number; maxExamined: number },
@@ -92,7 +92,7 @@ export class WatcherQueue {
     this.#trim();
   }
 
-  /** Lets go of the part of the array that was taken, once it is the larger part. */
+  /** Drops the consumed prefix of the array once it is at least half of the array. */
   #trim(): void {
     if (this.#head < 1024 && this.#head < this.#items.length) return;
     if (this.#head * 2 < this.#items.length) return;
@@ -101,7 +101,7 @@ export class WatcherQueue {
   }
 }
 
-/** Watchers by next revision, the lowest first. */
+/** A min-heap of watchers ordered by next revision. */
 export class WatcherHeap {
   readonly #items: Watcher[] = [];
 
@@ -109,7 +109,7 @@ export class WatcherHeap {
     return this.#items.length;
   }
 
-  /** The lowest next revision; Infinity where the heap is empty. */
+  /** The lowest next revision, or Infinity if the heap is empty. */
   get firstRevision(): number {
     return this.#items.length === 0 ? Number.POSITIVE_INFINITY : this.#items[0]!.nextRevision;
   }
@@ -119,14 +119,14 @@ export class WatcherHeap {
     this.#rise(watcher, this.#items.length - 1);
   }
 
-  /** Takes out the watcher with the lowest next revision; the heap must not be empty. */
+  /** Removes and returns the watcher with the lowest next revision. The heap must not be empty. */
   pop(): Watcher {
     const first = this.#items[0]!;
     this.remove(first);
     return first;
   }
 
-  /** Takes out a watcher that is in the heap. */
+  /** Removes a watcher, which must be in the heap. */
   remove(watcher: Watcher): void {
     const last = this.#items.pop()!;
     if (last === watcher) return;

@@ -1,16 +1,17 @@
 /**
- * What a watch is made of: the watcher (one per watch id), the sink that takes its events (one
- * per stream), and the batch that a sink is handed.
+ * The parts of a watch: the watcher (one per watch id), the sink that receives its events (one per
+ * stream), and the batches delivered to the sink.
  *
  * A watcher is always in one of these states:
- *   synced   has been handed every event below the hub's next revision, but for what its view
- *            holds; a member of its view
- *   future   its start revision is not reached; in the hub's heap
- *   behind   needs events from the history; in the hub's queue
- *   blocked  its sink refused a batch, which is kept; in the hub's other queue
- *   arriving created while an event was on its way to others, or caught up while a revision is
- *            gathered; placed right after
- *   gone     canceled or overtaken by a compaction; never comes back
+ *
+ *   synced   has received every event below the hub's next revision, except those held for its
+ *            view; it is a member of its view
+ *   future   its start revision has not been reached; it is in the hub's heap
+ *   behind   needs events from the history; it is in the hub's behind queue
+ *   blocked  its sink rejected a batch, which is kept; it is in the hub's blocked queue
+ *   arriving was created during a delivery, or caught up while a revision is being gathered;
+ *            it is placed immediately afterwards
+ *   gone     was canceled or overtaken by a compaction; this state is final
  */
 
 /** Bits of WatchView.flags. */
@@ -18,17 +19,17 @@ export const ViewFlag = { noPut: 1, noDelete: 2, prevKv: 4 } as const;
 
 export class WatchView {
   readonly range: WatchRange;
-  /** Of ViewFlag. */
+  /** A bit mask of ViewFlag values. */
   readonly flags: number;
-  /** Synced watchers, in no order; null stands for none. */
+  /** The synced watchers, unordered. Null if there are none. */
   members: Watcher[] | null = null;
-  /** Watchers in any state. */
+  /** Number of watchers in any state. */
   watchersCount = 0;
-  /** Another view of the same range. */
+  /** The next view of the same range. */
   next: WatchView | null = null;
-  /** Scratch of `publish`: row of this view in its table, or -1. */
+  /** Scratch space for `publish`: this view's row in its table, or -1. */
   row = -1;
-  /** The same of the pass of catching up, which may take several turns. */
+  /** Like `row`, but for the catch-up pass, which may span several event-loop iterations. */
   passRow = -1;
 
   constructor(range: WatchRange, flags: number) {
@@ -42,7 +43,7 @@ export class WatchRange {
   /** Exclusive; OPEN_END for all keys from `begin`; null for `begin` alone. */
   readonly end: string | null;
   firstView: WatchView | null = null;
-  /** Scratch of a pass of catching up: the range is in the pass's own table. */
+  /** Scratch space for a catch-up pass: whether the range is in the pass's table. */
   isInPass = false;
 
   constructor(begin: string, end: string | null) {
@@ -60,11 +61,14 @@ export const WatcherState = {
   gone: 5,
 } as const;
 
-/** One response's worth of events, whole revisions, shared by all watchers that see the same. */
+/**
+ * The events of one response. Contains whole revisions and is shared by all watchers that see the
+ * same events.
+ */
 export interface WatchBatch {
   /** Revision of the last event. */
   readonly revision: number;
-  /** What header.revision of the response must say. */
+  /** The response's header.revision. */
   readonly headerRevision: number;
   /** The events, encoded as field 11 of etcdserverpb.WatchResponse, one after the other. */
   readonly events: Uint8Array;
@@ -72,34 +76,38 @@ export interface WatchBatch {
 }
 
 /**
- * Takes what watchers see. It may call `watch` and `cancel` of the hub from inside, but neither
- * `publish` nor `catchUp`. It must not throw.
+ * Receives events for watchers. A sink may call the hub's `watch` and `cancel`, but not `publish`
+ * or `catchUp`. It must not throw.
  */
 export interface WatchSink {
   /**
-   * True: the batch is taken. False: nothing of it is, for want of room; the hub keeps the
-   * watcher's place and offers the same events again from `catchUp`.
+   * Returns true if the batch was accepted, or false if the sink is full and accepted none of it.
+   * In that case the hub keeps the watcher's position and offers the same events again from
+   * `catchUp`.
    */
   deliver(watcher: Watcher, batch: WatchBatch): boolean;
-  /** The next events that the watcher needs are compacted. The hub has forgotten the watcher. */
+  /**
+   * Called when the next events that the watcher needs have been compacted. The hub has already
+   * removed the watcher.
+   */
   compacted(watcher: Watcher, compactRevision: number): void;
 }
 
-/** The handle of one watch. Everything but `id` and `sink` belongs to the hub. */
+/** The handle of one watch. All fields except `id` and `sink` are owned by the hub. */
 export class Watcher {
-  /** Unique on its stream; the hub itself does not look at it. */
+  /** The watch id, unique within its stream. The hub does not use it. */
   readonly id: bigint;
   readonly sink: WatchSink;
   readonly view: WatchView;
   state: number = WatcherState.arriving;
   /**
-   * First revision not yet handed over. Kept exact in every state but synced, where the hub's own
-   * next revision is meant.
+   * The first revision not yet delivered. Not maintained in state synced, in which the hub's next
+   * revision applies.
    */
   nextRevision: number;
-  /** Index in the array that the state names: members of the view, or the heap. */
+  /** Index in the view's `members` or in the heap, depending on the state. */
   position = 0;
-  /** The batch that the sink refused; its revisions lie below `nextRevision`. */
+  /** The batch that the sink rejected. Its revisions are below `nextRevision`. */
   refused: WatchBatch | null = null;
 
   constructor(options: { id: bigint; sink: WatchSink; view: WatchView; nextRevision: number }) {

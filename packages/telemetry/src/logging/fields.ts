@@ -1,13 +1,13 @@
 /**
- * The fields of a log line and how they become text, in both of etcd's formats: JSON without
- * blanks, and the console form, which is JSON with a blank after each colon and comma.
+ * Encodes log fields in both of etcd's formats: compact JSON, and the console format, which is JSON
+ * with a space after each colon and comma.
  *
- * Bytes print as lower-case hexadecimal, 64-bit identifiers as bare digits, errors as their
- * message. Nesting and lists are cut (see limits below), so that no value can make a line grow
- * without bound. Secrets are the caller's duty: nothing here knows which field is one.
+ * Bytes are printed as lowercase hexadecimal, 64-bit ids as unquoted digits, and errors as their
+ * message. Nesting and lists are truncated (see the limits below) to bound the line length. Nothing
+ * is redacted here, so the caller must not pass secrets.
  */
 
-/** A field's value. `undefined` leaves the field out. */
+/** A field's value. `undefined` omits the field. */
 export type LogValue =
   | string
   | number
@@ -26,16 +26,16 @@ export interface LogFields {
 
 /** Deeper values print as the string "...". */
 const MAX_DEPTH = 6;
-/** Longer lists and objects are cut after this many entries, with a last entry "...". */
+/** Lists and objects are truncated after this many entries, with a final "..." entry. */
 const MAX_ENTRIES = 1000;
-/** Longer byte strings are cut; the hexadecimal then ends in "...". */
+/** Longer byte strings are truncated, with "..." after the hexadecimal. */
 const MAX_BYTES = 256;
-/** Longer strings are cut, with "..." at the end; measured in UTF-16 units. */
+/** Longer strings are truncated, with "..." appended. Measured in UTF-16 code units. */
 const MAX_STRING_LENGTH = 64 * 1024;
 
 export type LogFormat = "json" | "console";
 
-/** `"name":value` for each field, joined; the empty string for no fields. */
+/** Returns comma-separated `"name":value` pairs, or an empty string if there are no fields. */
 export function encodeFields(fields: LogFields, format: LogFormat): string {
   const colon = format === "json" ? ":" : ": ";
   const comma = format === "json" ? "," : ", ";

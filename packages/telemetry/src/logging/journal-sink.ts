@@ -1,7 +1,7 @@
 /**
- * Log lines to systemd's journal in its own protocol, one datagram for each: the line as MESSAGE,
- * its level as PRIORITY, and the package that the line came from. What the journal does not take
- * goes to stderr.
+ * Sends log lines to the systemd journal using its native protocol, one datagram per line. Each has
+ * the line as MESSAGE, its level as PRIORITY, and the originating package. Lines that cannot be
+ * sent go to stderr.
  */
 
 import { statSync } from "node:fs";
@@ -11,7 +11,7 @@ import type { LogSink } from "./sinks.ts";
 
 export const JOURNAL_SOCKET = "/run/systemd/journal/socket";
 
-/** syslog's numbers. */
+/** syslog priority for each log level. */
 const priorities: { readonly [level: string]: number } = {
   debug: 7,
   info: 6,
@@ -21,14 +21,14 @@ const priorities: { readonly [level: string]: number } = {
   fatal: 2,
 };
 const INFO = 6;
-/** Characters of a message; a datagram holds some 200 kB. */
+/** Maximum message length in characters. A datagram holds about 200 kB. */
 const MAX_MESSAGE_CHARS = 48 * 1024;
 
 export class JournalSink implements LogSink {
   readonly #socket: string;
   readonly #otherwise: LogSink;
 
-  /** @throws the system's error where there is no journal */
+  /** @throws the system error if the journal socket does not exist */
   constructor(options: { readonly otherwise: LogSink; readonly socket?: string }) {
     this.#socket = options.socket ?? JOURNAL_SOCKET;
     this.#otherwise = options.otherwise;
@@ -52,7 +52,7 @@ export class JournalSink implements LogSink {
   }
 }
 
-/** The fields of a line, none of which has a line end. */
+/** Formats a log line as journal fields. No field value contains a newline. */
 export function journalEntry(line: string): string {
   const json = /^\{"level":"(\w+)"/.exec(line);
   const level = json?.[1] ?? line.split("\t")[1] ?? "";

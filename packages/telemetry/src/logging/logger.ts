@@ -1,15 +1,18 @@
 /**
- * The member's log: one line an event, in the shape that etcd's logger (zap) gives it, so that
- * whoever collects or greps etcd's logs needs no change. docs/spec/etcd-command.md 7.1.
+ * The member's logger. Writes one line per event in the format of etcd's logger (zap), so that
+ * tools that collect or grep etcd's logs work unchanged. docs/spec/etcd-command.md 7.1.
  *
- * Keys come in zap's order: level, ts, logger (only named ones), caller, msg, fields, stacktrace
- * (error and above). `ts` is local time with microseconds. A line is written before the call
- * returns; a failing output never throws into the caller. A call below the level costs one
- * comparison: build costly fields only after `isEnabled`.
+ * Keys are in zap's order: level, ts, logger (named loggers only), caller, msg, fields, stacktrace
+ * (error and above). `ts` is local time with microseconds. Lines are written synchronously, and
+ * output errors are never thrown to the caller. A call at a disabled level costs one comparison, so
+ * check `isEnabled` before building expensive fields.
  *
- * Levels: debug is for developers and may come per request; info marks milestones; warn is a
- * trouble that the member lives with; error is one that an operator must look at; fatal is the
- * last line before the process ends. Ending it is the caller's business.
+ * Levels:
+ * - debug: for developers; may be logged per request.
+ * - info: milestones.
+ * - warn: a problem that the member tolerates.
+ * - error: a problem that needs an operator's attention.
+ * - fatal: the last line before the process exits. The caller is responsible for exiting.
  */
 
 import type { Clock } from "@kvorum/base";
@@ -28,8 +31,9 @@ const ERROR = 3;
 const FATAL = 5;
 
 /**
- * The level that a word names, or null: the words of --log-level, in any case, as zap reads them.
- * Nothing is `info`; the level `dpanic`, between error and panic, has no lines of its own.
+ * Parses a --log-level value case-insensitively, as zap does. Returns null if it is invalid. An
+ * empty string means `info`. `dpanic`, between error and panic, is treated as `panic` because
+ * nothing is logged at that level.
  */
 export function parseLogLevel(word: string): LogLevel | null {
   const name = word.toLowerCase();
@@ -41,14 +45,18 @@ export function parseLogLevel(word: string): LogLevel | null {
 export interface LoggerOptions {
   readonly level: LogLevel;
   readonly format: LogFormat;
-  /** Each gets every line, newline included. */
+  /** Each sink receives every line, including the newline. */
   readonly sinks: readonly LogSink[];
   readonly clock: Clock;
-  /** Minutes east of UTC at a moment; the machine's zone unless given. */
+  /**
+   * Returns the offset in minutes east of UTC at the given time. Defaults to the system time zone.
+   */
   readonly utcOffsetMinutes?: (wallMs: number) => number;
 }
 
-/** What all loggers of one tree share, so that a change of level reaches each of them. */
+/**
+ * State shared by a logger and those derived from it, so that a level change affects all of them.
+ */
 interface Core {
   threshold: number;
   readonly format: LogFormat;
@@ -82,7 +90,7 @@ export class Logger {
     return new Logger(core, "", "");
   }
 
-  /** A logger that adds these fields to each line; it follows later changes of level. */
+  /** Returns a child logger that adds `fields` to each line. It follows later level changes. */
   with(fields: LogFields): Logger {
     const comma = this.#core.format === "json" ? "," : ", ";
     return new Logger(this.#core, this.#name, join(this.#fields, comma, fields, this.#core.format));
@@ -97,7 +105,7 @@ export class Logger {
     return levels[this.#core.threshold]!;
   }
 
-  /** Changes the level of this logger and of all that share its origin, at once. */
+  /** Immediately changes the level of all loggers that share this logger's root. */
   set level(level: LogLevel) {
     this.#core.threshold = levels.indexOf(level);
   }
@@ -122,13 +130,13 @@ export class Logger {
     if (this.#core.threshold <= ERROR) this.#write(ERROR, message, fields, this.error);
   }
 
-  /** The last line: also waits, for a bounded time, until the outputs have taken all lines. */
+  /** Logs the final line, then waits a bounded time for the outputs to flush. */
   fatal(message: string, fields?: LogFields): void {
     this.#write(FATAL, message, fields, this.fatal);
     this.flush();
   }
 
-  /** Waits for outputs that were busy, for a bounded time. Call it before the process ends. */
+  /** Waits a bounded time for buffered lines to be written. Call it before the process exits. */
   flush(): void {
     for (const sink of this.#core.sinks) sink.flush();
   }
@@ -188,7 +196,7 @@ export class Logger {
   }
 }
 
-/** Frames of a stacktrace field. */
+/** Maximum number of frames in the stacktrace field. */
 const STACK_FRAMES = 16;
 
 function join(before: string, comma: string, fields: LogFields, format: LogFormat): string {
@@ -196,7 +204,7 @@ function join(before: string, comma: string, fields: LogFields, format: LogForma
   return before === "" ? encoded : encoded === "" ? before : `${before}${comma}${encoded}`;
 }
 
-/** The frames above `calledAs`, one a line. */
+/** Returns the stack frames above `calledAs`, one per line. */
 function captureStack(calledAs: (...parameters: never[]) => unknown, framesCount: number): string {
   const before = Error.stackTraceLimit;
   Error.stackTraceLimit = framesCount;
@@ -207,7 +215,10 @@ function captureStack(calledAs: (...parameters: never[]) => unknown, framesCount
   return start < 0 ? "" : holder.stack.slice(start + 1).replaceAll(/^ +at /gm, "");
 }
 
-/** `directory/file:line` of the first frame, as zap prints it. Bundles give no column. */
+/**
+ * Returns `directory/file:line` for the first frame, as zap prints it. Frames from bundles have no
+ * column.
+ */
 function callerOf(stack: string): string {
   const match = /([^/\\(]+[/\\][^/\\:]+):(\d+)(?::\d+)?\)?$/m.exec(stack);
   return match === null ? "undefined" : `${match[1]!}:${match[2]!}`;
@@ -220,7 +231,8 @@ function machineOffsetMinutes(wallMs: number): number {
 /** Such as `2026-11-20T09:23:23.087950Z`, or `+0200` (no colon) instead of the Z. */
 export function formatTime(wallMs: number, utcOffsetMinutes: number): string {
   const wholeMs = Math.floor(wallMs);
-  // A double resolves a quarter of a microsecond at today's date: round, never to the next one.
+  // A double has a resolution of about 0.25 microseconds at current dates. Round, but never up to
+  // the next millisecond.
   const micros = Math.min(999, Math.round((wallMs - wholeMs) * 1000));
   const local = new Date(wholeMs + utcOffsetMinutes * 60_000).toISOString().slice(0, -1);
   return `${local}${String(micros).padStart(3, "0")}${formatOffset(utcOffsetMinutes)}`;

@@ -1,7 +1,7 @@
 /**
- * From the words of --log-outputs to sinks. `default` and `stderr` are stderr; a file, by its path or
- * as `file:///path`, is appended to; `systemd/journal` is the journal; `/dev/null` anywhere discards everything.
- * docs/spec/etcd-command.md 2.4 and 7.1.
+ * Opens the sinks for --log-outputs. `default` and `stderr` write to stderr. A path or
+ * `file:///path` appends to that file. `systemd/journal` writes to the journal. `/dev/null`
+ * anywhere in the list discards all output. docs/spec/etcd-command.md 2.4 and 7.1.
  */
 
 import { fileURLToPath } from "node:url";
@@ -11,25 +11,25 @@ import { RotatingFile, type RotationSettings } from "./rotating-file.ts";
 import { DescriptorSink, discardSink, type LogSink, openLogFile } from "./sinks.ts";
 import { goErrorText } from "./system-error.ts";
 
-/** An output that cannot be used; the message is what a failed start prints. */
+/** A log output cannot be opened. The message is printed as the startup error. */
 export class LogOutputError extends Error {
   override readonly name = "LogOutputError";
 }
 
 export interface LogOutputOptions {
-  /** The words of --log-outputs, already checked for contradictions. */
+  /** The values of --log-outputs, already checked for conflicts. */
   readonly outputs: readonly string[];
-  /** Null: no rotation. Otherwise exactly one of the outputs is a file. */
+  /** Null disables rotation. Otherwise exactly one output must be a file. */
   readonly rotation: RotationSettings | null;
   readonly clock: Clock;
   readonly timers: Timers;
-  /** Of files that are made; as the process's mask has it unless given. */
+  /** Mode of newly created files. By default, the umask determines it. */
   readonly fileMode?: number | undefined;
-  /** Where the journal listens; systemd's place unless given. */
+  /** Path of the journal socket. Defaults to systemd's standard path. */
   readonly journalSocket?: string;
 }
 
-/** True for a word that names a file. */
+/** Whether a --log-outputs value names a file. */
 export function isFileOutput(output: string): boolean {
   return !["default", "stderr", "stdout", "systemd/journal", "/dev/null"].includes(output);
 }
@@ -64,7 +64,7 @@ export function openLogOutputs(options: LogOutputOptions): LogSink[] {
   }
 }
 
-/** A URL of a file on this machine is read as etcd does; anything else is a path. */
+/** Converts a local file URL to a path, as etcd does. Anything else is treated as a path. */
 function pathOf(output: string): string {
   const url = /^file:\/\/(?:localhost)?(?=\/)/i.test(output) ? new URL(output) : null;
   if (url === null || url.search !== "" || url.hash !== "") return output;

@@ -1,11 +1,11 @@
 /**
- * One log file that is renamed away when it has grown: --enable-log-rotation, with the settings
- * of --log-rotation-config-json. docs/spec/etcd-command.md 2.4 and 7.1.
+ * A log file that is rotated by size: --enable-log-rotation, configured by
+ * --log-rotation-config-json. docs/spec/etcd-command.md 2.4 and 7.1.
  *
- * A full file becomes `name-2026-11-20T09-23-23.087.ext` beside it (UTC, or local time when so
- * configured). Old ones are removed by count and age, and compressed to `.gz` in the background.
- * A rotation that fails leaves the current file in use: lines go on being written. A file that
- * somebody else has removed or renamed is replaced by the next rotation.
+ * A full file is renamed to `name-2026-11-20T09-23-23.087.ext` in the same directory (UTC, or local
+ * time if configured). Old files are removed by count and age, and compressed to `.gz`, in the
+ * background. If rotation fails, logging continues to the current file. If another process removes
+ * or renames the file, the next rotation recreates it.
  */
 
 import { closeSync, fstatSync, readdirSync, renameSync, writeSync } from "node:fs";
@@ -17,7 +17,7 @@ import type { Clock } from "@kvorum/base";
 import { type LogSink, openForAppend } from "./sinks.ts";
 
 export interface RotationSettings {
-  /** Size in MiB at which the file is renamed away; 0 means 100. */
+  /** Size in MiB at which the file is rotated. 0 means 100. */
   readonly maxSizeMegabytes: number;
   /** Days to keep old files; 0 keeps them for ever. */
   readonly maxAgeDays: number;
@@ -42,12 +42,12 @@ export class RotatingFile implements LogSink {
   #sizeBytes: number;
   #droppedLines = 0;
   #closed = false;
-  /** The chain of background clean-ups; each runs after the one before. */
+  /** Promise chain that serializes background cleanups. */
   #housekeeping: Promise<void> = Promise.resolve();
 
   /**
-   * @param mode - of the files; as the process's mask has it unless given.
-   * @throws the system's error when the file cannot be opened.
+   * @param mode - mode of newly created files. By default, the umask determines it.
+   * @throws the system error if the file cannot be opened.
    */
   constructor(filePath: string, settings: RotationSettings, clock: Clock, mode?: number) {
     this.#mode = mode;
@@ -78,7 +78,7 @@ export class RotatingFile implements LogSink {
   }
 
   flush(): void {
-    // Every write has reached the system already.
+    // Writes are unbuffered, so there is nothing to flush.
   }
 
   close(): void {
@@ -98,8 +98,8 @@ export class RotatingFile implements LogSink {
       this.#renameAway();
       next = openForAppend(this.#path, this.#mode);
     } catch {
-      // The open descriptor still takes lines, under whatever name its file has now; the next
-      // attempt comes after as many bytes again.
+      // Keep writing to the open descriptor, whatever its file is now called. Retry after another
+      // #maxBytes bytes.
       this.#sizeBytes = 0;
       return;
     }
@@ -113,7 +113,7 @@ export class RotatingFile implements LogSink {
     try {
       renameSync(this.#path, this.#backupPath(this.#clock.wallMs()));
     } catch (error) {
-      // Somebody else has done it.
+      // ENOENT means that another process has already removed or renamed the file.
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     }
   }
@@ -149,12 +149,12 @@ export class RotatingFile implements LogSink {
         if ((maxBackups > 0 && i >= maxBackups) || takenMs < oldestMs) await unlink(filePath);
         else if (this.#settings.compress && !file.endsWith(".gz")) await compressFile(filePath);
       } catch {
-        // An old log file that stays is found again by the next clean-up.
+        // The next cleanup will retry this file.
       }
     }
   }
 
-  /** The moment in a backup's name, NaN for any other file. */
+  /** Returns the timestamp in a backup's file name, or NaN for any other file. */
   #takenMs(file: string, name: string, ext: string): number {
     const plain = file.endsWith(".gz") ? file.slice(0, -3) : file;
     if (!plain.startsWith(`${name}-`) || !plain.endsWith(ext)) return Number.NaN;

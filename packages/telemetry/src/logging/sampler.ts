@@ -1,14 +1,18 @@
 /**
- * Keeps a loop that logs from drowning the log: of lines with the same level and message, the
- * first 100 in each second pass, then every hundredth. docs/spec/etcd-command.md 7.1.
+ * Log sampling, which stops a loop from flooding the log. Of the lines with the same level and
+ * message, the first 100 in each second are written, then every 100th. docs/spec/etcd-command.md
+ * 7.1.
  */
 
-/** Lines of one kind that pass in each second before thinning starts. */
+/** Lines with the same level and message that are written each second before sampling starts. */
 const FIRST_LINES = 100;
-/** After those, one line in this many passes. */
+/** After FIRST_LINES, one in this many lines is written. */
 const THEREAFTER = 100;
 const TICK_MS = 1000;
-/** Kinds counted at a time; when more are seen in one second, counting starts over. */
+/**
+ * Maximum number of distinct level and message pairs tracked. If a second has more, the counts are
+ * reset.
+ */
 const MAX_KINDS = 4096;
 
 export class LogSampler {

@@ -1,36 +1,41 @@
 /**
- * Where log lines go: a file descriptor (stderr, stdout, an appended file), or nowhere.
+ * Log sinks that write to a file descriptor (stderr, stdout or a file opened for appending) or
+ * discard their input.
  *
- * Writing is synchronous, so that the line which explains a crash is out before it. An output
- * that is busy (a full pipe in non-blocking mode) holds lines back up to a bound, then drops and
- * counts them; one that fails drops and counts. Nothing here throws after construction.
+ * Writes are synchronous, so that the line explaining a crash is written before the crash. If the
+ * output would block (a full non-blocking pipe), lines are buffered up to a limit, then dropped and
+ * counted. Lines are also dropped and counted if a write fails. Nothing here throws after
+ * construction.
  */
 
 import { closeSync, fchmodSync, openSync, writeSync } from "node:fs";
 import type { TimerHandle, Timers } from "@kvorum/base";
 
 export interface LogSink {
-  /** Takes one or more whole lines. Never throws. */
+  /** Writes one or more complete lines. Never throws. */
   write(lines: string): void;
-  /** Waits until held-back lines are out, at most FLUSH_LIMIT_MS. */
+  /** Waits up to FLUSH_LIMIT_MS for buffered lines to be written. */
   flush(): void;
-  /** Flushes and lets go of the output. */
+  /** Flushes and releases the output. */
   close(): void;
 }
 
-/** Bytes held back for a busy output; what comes beyond is dropped and counted. */
+/** Maximum bytes buffered for a blocked output. Further lines are dropped and counted. */
 const MAX_HELD_BYTES = 1024 * 1024;
 const RETRY_MS = 10;
 const FLUSH_LIMIT_MS = 1000;
 const FLUSH_STEP_MS = 5;
 
-/** Writes some of the bytes from `offset` on, and says how many. Throws the system's error. */
+/**
+ * Writes bytes starting at `offset` and returns how many were written, possibly not all. Throws the
+ * system error.
+ */
 export type WriteBytes = (descriptor: number, bytes: Uint8Array, offset: number) => number;
 
 export interface DescriptorSinkOptions {
   readonly descriptor: number;
   readonly timers: Timers;
-  /** True: close() also closes the descriptor. */
+  /** Whether close() also closes the descriptor. */
   readonly owned: boolean;
   readonly writeBytes?: WriteBytes;
 }
@@ -50,7 +55,7 @@ export class DescriptorSink implements LogSink {
       options.writeBytes ?? ((descriptor, bytes, offset) => writeSync(descriptor, bytes, offset));
   }
 
-  /** Lines lost to a failing output or to the bound on held-back bytes. */
+  /** Number of lines dropped because of a write error or a full buffer. */
   get droppedLines(): number {
     return this.#droppedLines;
   }
@@ -82,7 +87,7 @@ export class DescriptorSink implements LogSink {
     try {
       closeSync(this.#options.descriptor);
     } catch {
-      // The lines are out; a failed close loses nothing that anybody waits for.
+      // The lines have been written, so a close error can be ignored.
     }
   }
 
@@ -102,7 +107,7 @@ export class DescriptorSink implements LogSink {
     this.#schedule();
   }
 
-  /** Writes; what a busy output did not take comes back, null otherwise. */
+  /** Writes `bytes`. Returns the unwritten remainder if the output would block, otherwise null. */
   #attempt(bytes: Uint8Array): Uint8Array | null {
     let offset = 0;
     try {
@@ -135,14 +140,18 @@ export class DescriptorSink implements LogSink {
   }
 }
 
-/** Opens a file for appending, mode 0666 less the umask. @throws the system's error. */
+/**
+ * Opens a file for appending. The default mode is 0666 minus the umask.
+ * @throws the system error.
+ */
 export function openLogFile(path: string, timers: Timers, mode?: number): DescriptorSink {
   return new DescriptorSink({ descriptor: openForAppend(path, mode), timers, owned: true });
 }
 
 /**
- * @param mode - of a file that is not there yet, whatever the process's mask is; as the mask has it
- *   unless given. @throws the system's error
+ * @param mode - mode of a newly created file, regardless of the umask. By default, the umask
+ *   determines it.
+ * @throws the system error
  */
 export function openForAppend(path: string, mode?: number): number {
   if (mode === undefined) return openSync(path, "a", 0o666);
@@ -156,7 +165,7 @@ export function openForAppend(path: string, mode?: number): number {
   }
 }
 
-/** The sink behind /dev/null. */
+/** The sink for /dev/null, which discards everything. */
 export const discardSink: LogSink = {
   write(): void {},
   flush(): void {},

@@ -1,16 +1,16 @@
-/** System errors in the words that Go gives them, since those are what operators search for. */
+/** Formats system errors with Go's messages, because operators search for those. */
 
 import { getSystemErrorMap } from "node:util";
 
-/** Where Go's words differ from those that Node knows. */
+/** Error codes for which Go's message differs from Node's. */
 const goWords: { readonly [code: string]: string } = {
   EADDRNOTAVAIL: "cannot assign requested address",
   EISDIR: "is a directory",
 };
 
 /**
- * Such as `open nosuch.yml: no such file or directory`, or
- * `listen tcp 127.0.0.1:2379: bind: address already in use`. Other errors give their message.
+ * Formats a system error as Go does, such as `open nosuch.yml: no such file or directory` or
+ * `listen tcp 127.0.0.1:2379: bind: address already in use`. For other errors, returns the message.
  */
 export function goErrorText(error: unknown): string {
   if (!(error instanceof Error)) return String(error);

@@ -1,8 +1,8 @@
 /**
- * The Prometheus text format, version 0.0.4: families by name, series by label values, labels by
- * name, numbers as Go prints them. docs/spec/metrics.md 1.
+ * The Prometheus text format, version 0.0.4. Families are sorted by name, series by label values,
+ * and labels by name. Numbers are formatted as in Go. docs/spec/metrics.md 1.
  *
- * A labelled family without series leaves no trace, as in etcd.
+ * A labelled family with no series is omitted, as in etcd.
  */
 
 import { type Counter, type Gauge, Histogram, type Labelled } from "./instruments.ts";
@@ -13,7 +13,7 @@ export interface MetricFamily {
   readonly name: string;
   readonly type: MetricType;
   readonly help: string;
-  /** Appends the series, each line ended. */
+  /** Appends the series as newline-terminated lines. */
   readonly writeSeries: (output: ExpositionWriter) => void;
 }
 
@@ -24,7 +24,7 @@ export class ExpositionWriter {
     return this.#text;
   }
 
-  /** @param labels - as renderLabels made them, empty for none. */
+  /** @param labels - the output of renderLabels, or an empty string for no labels. */
   sample(name: string, labels: string, value: number): void {
     this.#text += `${name}${labels === "" ? "" : `{${labels}}`} ${formatGoFloat(value)}\n`;
   }
@@ -80,7 +80,7 @@ function escapeHelp(text: string): string {
   return text.replaceAll("\\", "\\\\").replaceAll("\n", "\\n");
 }
 
-/** Go's shortest form: `0.001`, `524288`, `1.048576e+06`, `+Inf`. */
+/** Formats a number in Go's shortest representation: `0.001`, `524288`, `1.048576e+06`, `+Inf`. */
 export function formatGoFloat(value: number): string {
   if (Number.isNaN(value)) return "NaN";
   if (value === Number.POSITIVE_INFINITY) return "+Inf";
@@ -89,8 +89,8 @@ export function formatGoFloat(value: number): string {
   const text = value.toExponential();
   const mark = text.indexOf("e");
   const exponent = Number(text.slice(mark + 1));
-  // Go writes an exponent where six digits before the point, or four zeros behind it, are
-  // exceeded; in between, JavaScript's shortest form is the same as Go's.
+  // Go uses exponent notation if the exponent is below -4 or at least 6. In between, JavaScript's
+  // shortest representation matches Go's.
   if (exponent >= -4 && exponent < 6) return String(value);
   const digits = String(Math.abs(exponent)).padStart(2, "0");
   return `${text.slice(0, mark)}e${exponent < 0 ? "-" : "+"}${digits}`;

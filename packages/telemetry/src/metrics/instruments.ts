@@ -1,15 +1,15 @@
 /**
- * What is counted: counters, gauges and histograms, with or without labels. An update is a plain
- * addition to a field; all formatting happens when somebody scrapes. docs/spec/metrics.md 1.
+ * Counters, gauges and histograms, with or without labels. An update just adds to a field; all
+ * formatting happens at scrape time. docs/spec/metrics.md 1.
  *
- * Callers keep the instrument (or the labelled child) and update it directly: looking a child up
- * by its labels is for set-up, not for hot paths.
+ * Callers should keep the instrument (or labelled child) and update it directly. Look up a child by
+ * its labels during setup, not on hot paths.
  */
 
 import { assert } from "@kvorum/base";
 
 export class Counter {
-  /** Grows only. */
+  /** Never decreases. */
   value = 0;
 
   increment(): void {
@@ -37,16 +37,16 @@ export class Gauge {
     this.#value += amount;
   }
 
-  /** From now on the value is read when somebody scrapes. The source must not throw. */
+  /** Makes the gauge read its value from `source` at scrape time. `source` must not throw. */
   readFrom(source: () => number): void {
     this.#source = source;
   }
 }
 
 export class Histogram {
-  /** Upper bounds, inclusive, ascending; the last bucket is without bound. */
+  /** Inclusive upper bounds in ascending order. The last bucket is unbounded. */
   readonly bounds: Float64Array;
-  /** Observations of each bucket alone, one more than there are bounds. */
+  /** Non-cumulative count for each bucket. Has one more element than `bounds`. */
   readonly counts: Float64Array;
   sum = 0;
 
@@ -55,7 +55,7 @@ export class Histogram {
     this.counts = new Float64Array(bounds.length + 1);
   }
 
-  /** @param value - in the unit that the name says: seconds, nearly always. */
+  /** @param value - in the unit of the metric's name, almost always seconds. */
   observe(value: number): void {
     const bounds = this.bounds;
     let bucket = 0;
@@ -64,7 +64,7 @@ export class Histogram {
     this.sum += value;
   }
 
-  /** The same value so many times. */
+  /** Records `count` observations of `value`. */
   observeMany(value: number, count: number): void {
     const bounds = this.bounds;
     let bucket = 0;
@@ -74,7 +74,10 @@ export class Histogram {
   }
 }
 
-/** Series of one family; more are counted, but not shown: labels are closed sets, not inputs. */
+/**
+ * Maximum series per family. Further series are counted but not exposed. Label values should come
+ * from fixed sets, not from input.
+ */
 const MAX_SERIES = 2000;
 
 export class Labelled<T> {
@@ -89,7 +92,9 @@ export class Labelled<T> {
     this.#create = create;
   }
 
-  /** The instrument for these values, in the order of `labelNames`; made at first use. */
+  /**
+   * Returns the instrument for these label values, in `labelNames` order. Creates it on first use.
+   */
   child(...values: readonly string[]): T {
     assert(values.length === this.labelNames.length, "wrong number of label values");
     const key = values.join("\0");
@@ -105,7 +110,7 @@ export class Labelled<T> {
     return instrument;
   }
 
-  /** All series, ordered by the values of the labels, the labels taken by name. */
+  /** Returns all series sorted by label values, comparing the labels in name order. */
   children(): readonly LabelledChild<T>[] {
     if (this.#sorted === null) {
       const order = this.labelNames

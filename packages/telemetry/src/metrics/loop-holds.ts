@@ -1,6 +1,7 @@
 /**
- * How long the event loop was held, and by what. Whoever does much in one go says how long it took;
- * what nobody said is found by a timer that fires late (loop-watch.ts of the server).
+ * Records how long the event loop was blocked, and why. Code that does a lot of work without
+ * yielding reports its own duration. Unreported blocking is detected by a timer that fires late
+ * (the server's loop-watch.ts).
  */
 
 import type { Gauge, Histogram, Labelled } from "./instruments.ts";
@@ -8,27 +9,27 @@ import type { Gauge, Histogram, Labelled } from "./instruments.ts";
 export type HoldCause =
   /** Committed entries were applied. */
   | "apply"
-  /** A range was read and its answer made. */
+  /** A range was read and its response built. */
   | "range"
-  /** A slice of compaction, hashing or another long job. */
+  /** A time slice of compaction, hashing or another long-running job. */
   | "job"
-  /** The log was synced without leaving the loop. */
+  /** The WAL was synced on the event loop. */
   | "wal_fsync"
   | "garbage_collection"
-  /** Others had the processors. */
+  /** The CPUs were busy with other work. */
   | "no_processor"
   | "other";
 
-/** A shorter hold is nobody's trouble, and is not counted. */
+/** Shorter blocking is harmless and is not recorded. */
 export const NOTABLE_HOLD_MS = 10;
 
 export class LoopHolds {
-  /** Sum of all that was noted so far. */
+  /** Total duration recorded so far. */
   notedMs = 0;
   readonly #durations: Labelled<Histogram>;
   readonly #longest: Labelled<Gauge>;
 
-  /** Both labelled by cause, in seconds. */
+  /** Both metrics are labelled by cause and measured in seconds. */
   constructor(durations: Labelled<Histogram>, longest: Labelled<Gauge>) {
     this.#durations = durations;
     this.#longest = longest;

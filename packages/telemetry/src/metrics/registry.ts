@@ -1,11 +1,12 @@
 /**
- * All families of a process, and the page that shows them. One registry serves every listener.
+ * Registry of a process's metric families, which renders the metrics page. All listeners share one
+ * registry.
  */
 
 import { assert } from "@kvorum/base";
 import { ExpositionWriter, type MetricFamily } from "./exposition.ts";
 
-/** The Content-Type of the page. */
+/** The Content-Type of the metrics page. */
 export const EXPOSITION_CONTENT_TYPE =
   "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
 
@@ -18,17 +19,19 @@ export class MetricsRegistry {
     this.#families.set(family.name, family);
   }
 
-  /** Calls back before each page is made, to read several values in one go. */
+  /**
+   * Registers a callback that runs before each scrape, so that several values can be read together.
+   */
   onScrape(callback: () => void): void {
     this.#beforeScrape = [...this.#beforeScrape, callback];
   }
 
-  /** The families, by name. */
+  /** Returns the families sorted by name. */
   families(): readonly MetricFamily[] {
     return [...this.#families.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
-  /** The page in the text format. */
+  /** Renders all metrics in the Prometheus text format. */
   expose(): string {
     for (const callback of this.#beforeScrape) callback();
     const writer = new ExpositionWriter();
