@@ -125,6 +125,7 @@ export class Store {
     });
     this.lessor = new Lessor({
       backend,
+      hashSeed: options.hashSeed ?? 0,
       minTtlSeconds: options.minLeaseTtlSeconds,
       hasCheckpoints: options.hasLeaseCheckpoints ?? false,
     });
