@@ -224,8 +224,7 @@ test("kvorum-client is small, self-contained and can be bundled in both formats"
 
 const BUNDLERS_AND_RUNTIMES = ["webpack@5.114.2", "@vercel/ncc@0.45.0", "bun@1.5.0", "deno@2.9.6"];
 
-const LOCKING_PROGRAM = `
-import { Etcd, Mutex } from "kvorum-client";
+const LOCKING_PROGRAM = `import { Etcd, Mutex } from "kvorum-client";
 const etcd = new Etcd({ endpoints: process.env.ENDPOINT, timeoutMs: 60000 });
 new Mutex(etcd, "lock")
   .run(() => etcd.put("k", process.env.VALUE).then(() => etcd.get("k")))
