@@ -9,7 +9,7 @@
 
 import { statSync } from "node:fs";
 import { bytesToLatin1 } from "@kvorum/base";
-import { type Database, open, type RootDatabase } from "lmdb";
+import { allDbs, type Database, open, type RootDatabase } from "lmdb";
 import {
   APPENDED_FROM_BYTES,
   ENGINE_FREE_PAGES_LOADED,
@@ -23,6 +23,11 @@ import { type BucketName, bucketNames, putRevisionKey, TOMBSTONE_KEY_BYTES } fro
 import type { StoredPair } from "./merge.ts";
 import type { RevisionRecords } from "./revision-records.ts";
 import { engineKey } from "./stored-value.ts";
+
+declare module "lmdb" {
+  /** Exported by the package, but missing from its type declarations. */
+  export const allDbs: Map<string, unknown>;
+}
 
 type Bytes = Database<Uint8Array, Uint8Array>;
 /** A pinned read transaction. */
@@ -268,6 +273,10 @@ export class LmdbEngine {
   }
 
   close(): Promise<void> {
+    // The package registers every database under its file name and never removes it. Each copy of
+    // the store has a new name, so each defragmentation or snapshot would leak about 100 kB.
+    const databases = new Set<unknown>([this.#root, ...Object.values(this.#buckets)]);
+    for (const [name, database] of allDbs) if (databases.has(database)) allDbs.delete(name);
     return this.#root.close();
   }
 }

@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { after, test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
+import { allDbs } from "lmdb";
 import { lmdbEngine } from "../exchange/engine.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import type { Backend } from "./backend-port.ts";
@@ -159,4 +160,14 @@ test("a copy of the live file expires if it makes the file grow, but not if the 
   retry.view.close();
   retry.close();
   await backend.close();
+});
+
+test("defragmentation does not leave closed databases in the lmdb package's registry", async () => {
+  const before = new Set(allDbs.values());
+  const added = (): number => [...allDbs.values()].filter((each) => !before.has(each)).length;
+  const { backend } = open("registry");
+  assert.notEqual(added(), 0);
+  for (let i = 0; i < 3; i++) await backend.defragment();
+  await backend.close();
+  assert.equal(added(), 0);
 });
