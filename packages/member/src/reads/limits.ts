@@ -67,5 +67,5 @@ export const READS_BEFORE_THREAD_RECORDS = 10_000;
  */
 export const THREAD_FROM_BYTES_PER_SECOND = 16 << 20;
 
-/** An idle thread frees its buffers and closes the store's file, which may have been replaced. */
+/** An idle thread closes the store's file, which may have been replaced. */
 export const THREAD_IDLE_MS = 5000;

@@ -18,7 +18,7 @@ export interface FetchMessage {
   readonly newBuffers: readonly SharedArrayBuffer[];
 }
 
-/** `reset` closes the store's file and drops all buffers. */
+/** `reset` closes the store's file. */
 export type ToReader = FetchMessage | { readonly kind: "reset" | "stop" };
 
 /** The response to a fetch. Responses arrive in the order of the requests. */

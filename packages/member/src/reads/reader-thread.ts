@@ -14,7 +14,7 @@ import { BATCH_MEASURED_BYTES } from "./limits.ts";
 import type { FetchedMessage, FetchMessage, FromReader, ToReader } from "./reader-messages.ts";
 
 const port = parentPort!;
-let buffers: Uint8Array[] = [];
+const buffers: Uint8Array[] = [];
 /** Chunks are assembled here and then copied in one call; see `copySharedBytes`. */
 let draft: Uint8Array | null = null;
 let file: { readonly inode: number; readonly revisions: LmdbRevisions } | null = null;
@@ -67,8 +67,6 @@ function fetchInto(
 function receive(message: ToReader): void {
   if (message.kind !== "fetch") {
     closeFile();
-    buffers = [];
-    draft = null;
     if (message.kind === "stop") port.close();
     return;
   }

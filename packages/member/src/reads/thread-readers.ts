@@ -129,7 +129,7 @@ class ReaderThread {
   readonly #timers: Timers;
   readonly #exited: Promise<void>;
   readonly #pending: PendingFetch[] = [];
-  #pool: BufferPool = { buffers: [], free: [] };
+  readonly #pool: BufferPool = { buffers: [], free: [] };
   #idle: TimerHandle | null = null;
 
   constructor(timers: Timers, exited: () => void) {
@@ -204,10 +204,11 @@ class ReaderThread {
     this.#timers.soon(() => done({ ...message, chunks }));
   }
 
+  /**
+   * The buffers are kept for reuse. Shared memory does not trigger garbage collection, so the thread
+   * would hold every pool that was dropped.
+   */
   readonly #reset = (): void => {
-    // Chunks that slow clients still hold keep their own buffers alive, but not the others.
-    this.#pool.buffers.length = 0;
-    this.#pool = { buffers: [], free: [] };
     this.#post({ kind: "reset" });
   };
 
