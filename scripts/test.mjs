@@ -54,7 +54,7 @@ const unit = all.filter((file) => !integration.includes(file));
 /** Timeout for a test and for a whole file. The slowest file takes about three minutes. */
 const TEST_TIMEOUT_MS = 10 * 60_000;
 /** Background tests get only the CPU time that the other tests leave. */
-const BACKGROUND_TIMEOUT_MS = 20 * 60_000;
+const BACKGROUND_TIMEOUT_MS = 25 * 60_000;
 
 const FILES_PER_GROUP = 12;
 

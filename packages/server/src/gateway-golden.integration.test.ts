@@ -38,6 +38,15 @@ function normalised(text: string, command: string): string {
     .replace(/"(dbSize|dbSizeInUse|raftIndex|raftAppliedIndex)":"\d+"/g, '"$1":"<n>"');
 }
 
+/** A lease's remaining TTL depends on real time, so accept any value that `elapsedMs` can explain. */
+function withoutElapsedTtl(text: string, elapsedMs: number): string {
+  return text.replace(/"TTL":"(\d+)","grantedTTL":"(\d+)"/g, (fields, remaining, granted) => {
+    const spent = Number(granted) - Number(remaining);
+    const isPlausible = spent >= 1 && spent <= Math.ceil(elapsedMs / 1000);
+    return isPlausible ? `"TTL":"<remaining>","grantedTTL":"${granted}"` : fields;
+  });
+}
+
 function runShell(command: string, cwd: string): Promise<{ stdout: string; exit: number }> {
   return new Promise((resolve, reject) => {
     const shell = spawn("bash", ["-c", command], { cwd, stdio: ["ignore", "pipe", "ignore"] });
@@ -68,6 +77,7 @@ test("the gateway answers the recorded scenario as etcd 3.7.1 does", {
   const server = await startServer(config, testLogger());
   try {
     const lines = readFileSync(golden, "utf8").trim().split("\n");
+    const startMs = performance.now();
     let checked = 0;
     const different: string[] = [];
     for (const text of lines) {
@@ -76,8 +86,10 @@ test("the gateway answers the recorded scenario as etcd 3.7.1 does", {
       const { stdout, exit } = await runShell(command, directory);
       if (line.recorded === false || line.unstable || typeof line.stdout !== "string") continue;
       checked++;
-      const actual = `${normalised(stdout, line.cmd)}\nexit ${exit}`;
-      const expected = `${normalised(line.stdout, line.cmd)}\nexit ${line.exit}`;
+      const comparable = (output: string): string =>
+        withoutElapsedTtl(normalised(output, line.cmd), performance.now() - startMs);
+      const actual = `${comparable(stdout)}\nexit ${exit}`;
+      const expected = `${comparable(line.stdout)}\nexit ${line.exit}`;
       if (actual !== expected) {
         different.push(`line ${line.n}: ${line.cmd}\n${actual}\ninstead of\n${expected}`);
       }
