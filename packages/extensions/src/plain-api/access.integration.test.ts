@@ -5,7 +5,7 @@ import { Validator } from "@seriousme/openapi-schema-validator";
 import { basic, startWithApi } from "../testing/plain-client.ts";
 import { decide, enableAuth } from "../testing/test-member.ts";
 import { flags, isPlainApiEnabled } from "./flags.ts";
-import { routes } from "./routes/index.ts";
+import { builtInRoutes } from "./routes/index.ts";
 
 test("the API is on by default only if every client URL is local and the gateway is on", () => {
   const isEnabled = (...given: string[]) => {
@@ -42,8 +42,8 @@ test("with auth on, every route that is not public rejects missing and wrong cre
     watch: "key=a",
     getChanges: "key=a",
   };
-  for (const { id, method, path } of routes.filter(({ isPublic }) => !isPublic)) {
-    const line = `${method} ${path.replace("{method}", "auth/user/list").replace(/\{\w+}/, "1")}?${queries[id] ?? ""}`;
+  for (const { id, method, path } of builtInRoutes.filter(({ isPublic }) => !isPublic)) {
+    const line = `${method} ${path.replace("{method+}", "auth/user/list").replace(/\{[\w+]+}/, "1")}?${queries[id] ?? ""}`;
     for (const headers of [
       {},
       basic("alice", "wrong"),
@@ -93,6 +93,7 @@ test("a restricted user sees and changes only what their roles allow", async (t)
     assert.deepEqual((await send("GET /me")).json, {
       authEnabled: true,
       readOnly: false,
+      features: [],
       user: "alice",
       isRoot: false,
       roles: ["alice"],
@@ -174,5 +175,5 @@ test("the OpenAPI document is valid and has every route", async (t) => {
   const { api } = await startWithApi(t);
   const { json, text } = await api.send("GET /openapi.json");
   assert.deepEqual(await new Validator().validate(json), { valid: true });
-  for (const { id } of routes) assert.ok(text.includes(`"operationId":"${id}"`), id);
+  for (const { id } of builtInRoutes) assert.ok(text.includes(`"operationId":"${id}"`), id);
 });

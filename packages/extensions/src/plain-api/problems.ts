@@ -42,6 +42,15 @@ const kinds = {
 
 export type ProblemCode = keyof typeof kinds | ErrorCode;
 
+/** A kind of problem. Features define their own, and list them in their `ApiFeature`. */
+export interface ProblemType {
+  readonly code: string;
+  readonly status: number;
+  readonly title: string;
+  /** What the caller should do about it. */
+  readonly advice: string;
+}
+
 export interface ProblemOptions {
   readonly outcome?: Outcome;
   /** Additional members of the document. */
@@ -50,15 +59,23 @@ export interface ProblemOptions {
 }
 
 export class Problem extends Error {
+  /** Compares the name, because the bundle of each feature has its own copy of this class. */
+  static override [Symbol.hasInstance](value: unknown): value is Problem {
+    return value instanceof Error && value.name === "Problem";
+  }
+
   override readonly name = "Problem";
-  readonly code: ProblemCode;
+  readonly type: ProblemType;
+  readonly code: string;
   readonly status: number;
   readonly outcome: Outcome;
   readonly options: ProblemOptions;
 
-  constructor(code: ProblemCode, detail?: string, options: ProblemOptions = {}) {
-    const [status, title] = kindOf(code);
+  constructor(kind: ProblemCode | ProblemType, detail?: string, options: ProblemOptions = {}) {
+    const type = typeof kind === "string" ? typeOf(kind) : kind;
+    const { code, status, title } = type;
     super(detail ?? title);
+    this.type = type;
     this.code = code;
     this.outcome = options.outcome ?? "did not happen";
     // Clients retry a 503 blindly, so it is reserved for requests that had no effect.
@@ -73,7 +90,7 @@ export class Problem extends Error {
 
   /** Returns a copy with additional members. */
   with(members: NonNullable<ProblemOptions["members"]>): Problem {
-    return new Problem(this.code, this.message, {
+    return new Problem(this.type, this.message, {
       ...this.options,
       members: { ...this.options.members, ...members },
     });
@@ -82,7 +99,7 @@ export class Problem extends Error {
   toJSON(): object {
     return {
       type: `${API_PREFIX}/problems/${this.code}`,
-      title: kindOf(this.code)[1],
+      title: this.type.title,
       status: this.status,
       detail: this.message,
       code: this.code,
@@ -95,17 +112,13 @@ export class Problem extends Error {
 export const badRequest = (detail: string): Problem => new Problem("BadRequest", detail);
 
 export function isProblem(error: unknown, ...codes: readonly ProblemCode[]): error is Problem {
-  return error instanceof Problem && codes.includes(error.code);
+  return error instanceof Problem && codes.includes(error.code as ProblemCode);
 }
 
-export function isProblemCode(code: string): code is ProblemCode {
-  return Object.hasOwn(kinds, code) || Object.hasOwn(errorTable, code);
-}
-
-/** The page that the `type` of a problem links to. */
-export function explain(code: ProblemCode): string {
-  const [status, title, advice] = kindOf(code);
-  return `${code} (${status}): ${title}\n\n${advice}\n`;
+/** Returns the built-in type with this code, if there is one. */
+export function findProblemType(code: string): ProblemType | undefined {
+  const isKnown = Object.hasOwn(kinds, code) || Object.hasOwn(errorTable, code);
+  return isKnown ? typeOf(code as ProblemCode) : undefined;
 }
 
 const codesByText = new Map(
@@ -143,6 +156,11 @@ const statusOverrides: { readonly [Code in ErrorCode]?: number } = {
   NotSupportedForLearner: 503,
   PasswordTooLong: 400,
 };
+
+function typeOf(code: ProblemCode): ProblemType {
+  const [status, title, advice] = kindOf(code);
+  return { code, status, title, advice };
+}
 
 function kindOf(code: ProblemCode): Kind {
   if (Object.hasOwn(kinds, code)) return kinds[code as keyof typeof kinds];

@@ -1,14 +1,17 @@
-import type { ExtensionHost } from "@kvorum/server/extension";
+import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
 import type { Flags } from "./flags.ts";
 import { Dispatcher } from "./http/dispatcher.ts";
 import { API_PREFIX } from "./limits.ts";
-import { routes } from "./routes/index.ts";
+import { routesOf } from "./routes/index.ts";
 
 export function start(host: ExtensionHost<Flags>): void {
   const isReadOnly = host.flags["plain-api-read-only"];
-  const dispatcher = new Dispatcher(host, routes, { isReadOnly });
+  // Created by the first request, when every extension has added its routes.
+  let dispatcher: Dispatcher | undefined;
+  const handle = (exchange: HttpExchange, _path: string, query: string): Promise<void> => {
+    dispatcher ??= new Dispatcher(host, routesOf(host), { isReadOnly });
+    return dispatcher.handle(exchange, query);
+  };
   // Raw, because cleaning `/keys//a` would name another key, and etcd's CORS default is unsafe.
-  host.serveHttp(`${API_PREFIX}/`, (exchange, _path, query) => dispatcher.handle(exchange, query), {
-    isRaw: true,
-  });
+  host.serveHttp(`${API_PREFIX}/`, handle, { isRaw: true });
 }

@@ -54,6 +54,7 @@ export class ExtensionRuntime {
   readonly #stopping = new AbortController();
   /** The extension that opened each local call. */
   readonly #apis = new WeakMap<Peer, string>();
+  readonly #provided = new Map<string, readonly unknown[]>();
   readonly #ready: Promise<void>;
   #setReady = (): void => {};
   #attached: { member: GrpcMember; routes: GrpcRoutes; replica: ReplicaView } | null = null;
@@ -145,6 +146,7 @@ export class ExtensionRuntime {
       assert(this.#attached !== null, `extension ${name} used the member before it was ready`);
       return this.#attached;
     };
+    const provided = (topic: string) => this.#provided.get(topic) ?? [];
     return {
       ...settings,
       serveHttp: (pattern, handler, options) =>
@@ -156,6 +158,11 @@ export class ExtensionRuntime {
       run: (task, work) => supervisor.run(task, work),
       runSliced: (job) => supervisor.runSliced(job),
       onStop: (cleanup) => supervisor.onStop(cleanup),
+      provide: (topic, value) => {
+        assert(this.#attached === null, `extension ${name} provided ${topic} after startup`);
+        this.#provided.set(topic, [...provided(topic), value]);
+      },
+      provided,
       openCall: (path, caller) => this.#openCall(name, attached(), path, caller),
       get replica() {
         return attached().replica;

@@ -63,6 +63,10 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   runSliced<Result>(job: Iterator<unknown, Result>): Promise<Result>;
   /** Registers cleanup that runs after the last client request and before the member stops. */
   onStop(cleanup: () => void | Promise<void>): void;
+  /** Offers a value to the other extensions of this member. Call it from `start`. */
+  provide(topic: string, value: unknown): void;
+  /** Returns the values that were provided for `topic`. Complete once `ready` has resolved. */
+  provided(topic: string): readonly unknown[];
 
   /**
    * Opens a gRPC call to this member without a socket. The call passes the same interceptors and

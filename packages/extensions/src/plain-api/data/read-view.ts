@@ -71,6 +71,12 @@ export async function accessOf({ host: { replica }, caller }: Calls) {
   return result;
 }
 
+/** @throws Problem PermissionDenied if auth is on and the caller lacks the root role. */
+export async function requireRoot(calls: Calls): Promise<void> {
+  const access = await accessOf(calls);
+  if (access?.isRoot === false) throw new Problem("PermissionDenied", "the root role is required");
+}
+
 /** Rethrows `error`. If it is a compaction, adds the oldest readable revision. */
 export function withHorizon(calls: Calls, error: unknown): unknown {
   const compactedAt = calls.host.replica.compactRevision;

@@ -2,7 +2,7 @@
 
 import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server/extension";
 import { Calls } from "../data/calls.ts";
-import { withHorizon } from "../data/read-view.ts";
+import { requireRoot, withHorizon } from "../data/read-view.ts";
 import { API_PREFIX, JSON_BODY_FACTOR } from "../limits.ts";
 import { Problem } from "../problems.ts";
 import { BrowserGuard } from "./browser-guard.ts";
@@ -59,7 +59,7 @@ export class Dispatcher {
     }
   }
 
-  async #serve(exchange: HttpExchange, output: ResponseOutput, { route, target, query }: Match) {
+  async #serve(exchange: HttpExchange, output: ResponseOutput, { route, variables, query }: Match) {
     const host = this.#host;
     const isReadOnly = this.#isReadOnly;
     if (isReadOnly && !(route.isAllowedReadOnly ?? route.method === "GET"))
@@ -77,8 +77,10 @@ export class Dispatcher {
       this.#longLived.add(calls);
     }
     try {
+      if (route.needsRoot === true) await requireRoot(calls);
       const reply = await route.handle({
-        target,
+        variables,
+        target: variables.at(-1) ?? NO_BODY,
         query,
         body,
         exchange,

@@ -11,8 +11,8 @@ export interface Route<Declared extends Parameters = Parameters> {
   /** A GET route also serves HEAD. */
   readonly method: "GET" | "PUT" | "POST" | "DELETE";
   /**
-   * The path below the API prefix, with at most one variable. A variable at the end may contain
-   * slashes. A variable named `key` or `name` may be given as a query parameter instead.
+   * The path below the API prefix. `{id}` matches one segment, and `{id+}` at the end matches the
+   * remaining path. `{key+}` and `{name+}` may also be given as a query parameter.
    */
   readonly path: string;
   readonly summary: string;
@@ -25,6 +25,8 @@ export interface Route<Declared extends Parameters = Parameters> {
   readonly responses: { readonly [status: number]: ResponseSpec };
   /** The route ignores credentials. */
   readonly isPublic?: boolean;
+  /** While auth is on, only users with the root role may use the route. */
+  readonly needsRoot?: boolean;
   /** Overrides the default, which is that every method but GET is rejected in read-only mode. */
   readonly isAllowedReadOnly?: boolean;
   /**
@@ -45,7 +47,9 @@ export interface ResponseSpec {
 }
 
 export interface ApiRequest<Declared extends Parameters = Parameters> {
-  /** The percent-decoded variable of the path; empty if the path has none. */
+  /** The percent-decoded variables of the path, in order. */
+  readonly variables: readonly Buffer[];
+  /** The last of `variables`; empty if the path has none. */
   readonly target: Buffer;
   readonly query: Query<Declared>;
   readonly body: Buffer;

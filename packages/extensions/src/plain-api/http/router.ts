@@ -6,23 +6,25 @@ import type { Route } from "./route.ts";
 
 export interface Match {
   readonly route: Route;
-  readonly target: Buffer;
+  readonly variables: readonly Buffer[];
   readonly query: Query<Parameters>;
 }
 
-export const pathVariable = ({ path }: Route): string | undefined => /\{(\w+)}/.exec(path)?.[1];
+/** The path variable that may be given as a query parameter instead. */
+const replaceableVariable = ({ path }: Route): string | undefined =>
+  /\{(key|name)\+}$/.exec(path)?.[1];
 
 /**
  * Returns the variant of a route that takes its path variable as a query parameter, or null. Clients
  * and proxies rewrite `.` and `..` in a path, so some keys can only be named that way.
  */
 export function queryVariant(route: Route): Route | null {
-  const variable = pathVariable(route);
-  if (variable !== "key" && variable !== "name") return null;
+  const variable = replaceableVariable(route);
+  if (variable === undefined) return null;
   return {
     ...route,
     id: `${route.id}ByQuery`,
-    path: route.path.replace(`/{${variable}}`, ""),
+    path: route.path.replace(`/{${variable}+}`, ""),
     query: { [variable]: bytes(`The ${variable}. Required.`), ...route.query },
   };
 }
@@ -34,18 +36,26 @@ interface Entry {
   readonly targetParameter: string | undefined;
 }
 
+const patternOf = ({ path }: Route): string =>
+  path
+    .replaceAll(".", "\\.")
+    .replaceAll(/\{\w+}/g, "([^/]+)")
+    .replace(/\{\w+\+}$/, "(.+)");
+
 export class Router {
   readonly #entries: readonly Entry[];
 
   constructor(routes: readonly Route[]) {
     this.#entries = routes.flatMap((route) => {
       const variant = queryVariant(route);
-      const variable = variant === null && route.path.endsWith("{id}") ? "([^/]+)" : "(.+)";
-      const pattern = route.path.replaceAll(".", "\\.").replace(/\{\w+}/, variable);
-      const entry = { route, pattern: RegExp(`^${pattern}$`, "s"), targetParameter: undefined };
+      const pattern = RegExp(`^${patternOf(route)}$`, "s");
+      const entry = { route, pattern, targetParameter: undefined };
       if (variant === null) return [entry];
-      const targetParameter = pathVariable(route);
-      return [entry, { route: variant, pattern: RegExp(`^${variant.path}/?$`), targetParameter }];
+      const targetParameter = replaceableVariable(route);
+      return [
+        entry,
+        { route: variant, pattern: RegExp(`^${patternOf(variant)}/?$`), targetParameter },
+      ];
     });
   }
 
@@ -56,10 +66,10 @@ export class Router {
       const found = route.method === wanted ? pattern.exec(path) : null;
       if (found === null) continue;
       const query = parseQuery(route.query, queryString);
-      if (targetParameter === undefined)
-        return { route, query, target: percentDecode(found[1] ?? "") };
+      const variables = found.slice(1).map(percentDecode);
+      if (targetParameter === undefined) return { route, query, variables };
       const target = query[targetParameter] as Buffer | undefined;
-      if (target?.length) return { route, query, target };
+      if (target?.length) return { route, query, variables: [...variables, target] };
       const usage = `${route.path}/{${targetParameter}} or ${route.path}?${targetParameter}=`;
       throw badRequest(`the ${targetParameter} is missing or empty; use ${usage}`);
     }

@@ -13,7 +13,7 @@ const READS = /\/(list|get|status|hash|hashkv|authenticate)$/;
 export const rpc = route({
   id: "callRpc",
   method: "POST",
-  path: "/rpc/{method}",
+  path: "/rpc/{method+}",
   summary:
     "Call a cluster, auth or maintenance method, or kv/compaction, with the path and JSON of the v3 gateway",
   query: {},

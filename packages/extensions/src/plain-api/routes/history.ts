@@ -18,7 +18,7 @@ import * as schema from "./schemas.ts";
 export const getHistory = route({
   id: "getHistory",
   method: "GET",
-  path: "/history/{key}",
+  path: "/history/{key+}",
   summary: "List the changes of a key that have not been compacted, newest first",
   query: {
     limit: parameter.integer(

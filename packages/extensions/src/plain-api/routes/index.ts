@@ -1,7 +1,9 @@
 /** The route table of the plain API. Version 1 only gains routes and fields. */
 
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { featuresOf } from "../feature.ts";
 import { jsonReply, jsonResponse, type Route, route } from "../http/route.ts";
-import { explain, isProblemCode, Problem } from "../problems.ts";
+import { findProblemType, Problem } from "../problems.ts";
 import * as administration from "./administration.ts";
 import { getHistory } from "./history.ts";
 import * as keys from "./keys.ts";
@@ -22,7 +24,10 @@ const openApi = route({
   query: {},
   responses: { 200: jsonResponse("The OpenAPI document", { type: "object" }) },
   isPublic: true,
-  handle: () => jsonReply(200, openApiDocument(routes)),
+  handle({ calls: { host } }) {
+    const schemas = featuresOf(host).flatMap((feature) => Object.entries(feature.schemas ?? {}));
+    return jsonReply(200, openApiDocument(routesOf(host), Object.fromEntries(schemas)));
+  },
 });
 
 const problemType = route({
@@ -33,15 +38,18 @@ const problemType = route({
   query: {},
   responses: { 200: { description: "The explanation", content: { "text/plain": schema.string } } },
   isPublic: true,
-  handle({ target }) {
+  handle({ target, calls }) {
     const code = target.toString();
-    if (!isProblemCode(code)) throw new Problem("RouteNotFound", "there is no such problem code");
-    return { status: 200, contentType: "text/plain; charset=utf-8", body: explain(code) };
+    const added = featuresOf(calls.host).flatMap(({ problems = [] }) => problems);
+    const type = findProblemType(code) ?? added.find((one) => one.code === code);
+    if (type === undefined) throw new Problem("RouteNotFound", "there is no such problem code");
+    const body = `${code} (${type.status}): ${type.title}\n\n${type.advice}\n`;
+    return { status: 200, contentType: "text/plain; charset=utf-8", body };
   },
 });
 
 // biome-ignore format: one line per resource
-export const routes: readonly Route[] = [
+export const builtInRoutes: readonly Route[] = [
   keys.getKey, keys.putKey, keys.deleteKey,
   range.getRange, range.deleteRange,
   getHistory,
@@ -53,3 +61,8 @@ export const routes: readonly Route[] = [
   administration.rpc, administration.snapshot,
   openApi, problemType,
 ];
+
+/** Returns the built-in routes, followed by those of the enabled features. */
+export function routesOf(host: ExtensionHost): readonly Route[] {
+  return [...builtInRoutes, ...featuresOf(host).flatMap(({ routes }) => routes)];
+}

@@ -35,7 +35,7 @@ const previous = parameter.boolean("Also return the previous entry. Needs read p
 export const getKey = route({
   id: "getKey",
   method: "GET",
-  path: "/keys/{key}",
+  path: "/keys/{key+}",
   summary: "Read a key",
   query: {
     format: parameter.choice("`json` returns the entry instead of the raw value.", "raw", "json"),
@@ -99,7 +99,7 @@ const written = schema.object(
 export const putKey = route({
   id: "putKey",
   method: "PUT",
-  path: "/keys/{key}",
+  path: "/keys/{key+}",
   summary: "Write a key. The body is the value, whatever its content type",
   query: {
     ttl: parameter.duration("Attach the key to a new lease with this TTL.", { minMs: 1 }),
@@ -149,7 +149,7 @@ export const putKey = route({
 export const deleteKey = route({
   id: "deleteKey",
   method: "DELETE",
-  path: "/keys/{key}",
+  path: "/keys/{key+}",
   summary: "Delete a key. Deleting a missing key succeeds",
   query: { previous },
   headers: conditionHeaders,

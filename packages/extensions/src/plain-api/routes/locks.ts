@@ -26,7 +26,7 @@ const participant = { lease: schema.lease, token: schema.integer };
 export const acquire = route({
   id: "acquireLock",
   method: "POST",
-  path: "/locks/{name}",
+  path: "/locks/{name+}",
   summary: "Acquire a lock. The holder must renew its lease",
   query: {
     ttl: parameter.duration(
@@ -122,7 +122,7 @@ const queued = schema.object(participant, { ...schema.bytes("key"), ...schema.by
 export const inspect = route({
   id: "getLock",
   method: "GET",
-  path: "/locks/{name}",
+  path: "/locks/{name+}",
   summary: "List the holder and the waiters of a lock or an election",
   query: {},
   responses: {
@@ -153,7 +153,7 @@ export const inspect = route({
 export const release = route({
   id: "releaseLock",
   method: "DELETE",
-  path: "/locks/{name}",
+  path: "/locks/{name+}",
   summary: "Release a lock",
   query: { lease: parameter.leaseId("The lease that holds the lock. Required.") },
   responses: {

@@ -1,17 +1,22 @@
 /** Generates the OpenAPI 3.1 document from the route table. */
 
+import type { JsonSchema } from "../http/parameters.ts";
 import type { Route } from "../http/route.ts";
-import { pathVariable, queryVariant } from "../http/router.ts";
+import { queryVariant } from "../http/router.ts";
 import { API_PREFIX } from "../limits.ts";
 import * as schema from "./schemas.ts";
 import { transactionSchemas } from "./transaction.ts";
 
-export function openApiDocument(routes: readonly Route[]): object {
+export function openApiDocument(
+  routes: readonly Route[],
+  featureSchemas: { readonly [name: string]: JsonSchema },
+): object {
   const paths: { [path: string]: { [method: string]: object } } = {};
   for (const route of routes) {
     const variant = queryVariant(route);
     for (const one of variant === null ? [route] : [route, variant]) {
-      paths[one.path] = { ...paths[one.path], [one.method.toLowerCase()]: operationOf(one) };
+      const path = one.path.replace("+}", "}");
+      paths[path] = { ...paths[path], [one.method.toLowerCase()]: operationOf(one) };
     }
   }
   return {
@@ -27,7 +32,7 @@ export function openApiDocument(routes: readonly Route[]): object {
     security: [{}, { bearer: [] }, { basic: [] }, { certificate: [] }],
     paths,
     components: {
-      schemas: { ...schema.sharedSchemas, ...transactionSchemas },
+      schemas: { ...schema.sharedSchemas, ...transactionSchemas, ...featureSchemas },
       responses: {
         Problem: contentOf({
           description: "An RFC 9457 problem",
@@ -44,22 +49,17 @@ export function openApiDocument(routes: readonly Route[]): object {
 }
 
 function operationOf(route: Route): object {
-  const variable = pathVariable(route);
   const problem = { $ref: "#/components/responses/Problem" };
   return {
     operationId: route.id,
     summary: route.summary,
     parameters: [
-      ...(variable === undefined
-        ? []
-        : [
-            {
-              name: variable,
-              in: "path",
-              required: true,
-              schema: { type: "string", minLength: 1 },
-            },
-          ]),
+      ...[...route.path.matchAll(/\{(\w+)/g)].map(([, name]) => ({
+        name,
+        in: "path",
+        required: true,
+        schema: { type: "string", minLength: 1 },
+      })),
       ...Object.entries(route.query).map(([name, { description, schema: type }]) => ({
         name,
         in: "query",

@@ -4,6 +4,7 @@ import { auth } from "@kvorum/client";
 import { bytesField } from "../data/encoding.ts";
 import { ofRequest } from "../data/ranges.ts";
 import { accessOf } from "../data/read-view.ts";
+import { featuresOf } from "../feature.ts";
 import { JsonFields, parseJsonBody } from "../http/json-body.ts";
 import { jsonReply, jsonResponse, route } from "../http/route.ts";
 import * as schema from "./schemas.ts";
@@ -31,7 +32,7 @@ export const me = route({
   id: "getMe",
   method: "GET",
   path: "/me",
-  summary: "Describe the caller and their permissions",
+  summary: "Describe the caller, their permissions and the enabled features",
   query: {},
   responses: {
     200: jsonResponse(
@@ -39,6 +40,7 @@ export const me = route({
       schema.object({
         authEnabled: schema.boolean,
         readOnly: schema.boolean,
+        features: schema.array(schema.string),
         user: schema.nullable(schema.string),
         isRoot: schema.boolean,
         roles: schema.array(schema.string),
@@ -56,6 +58,7 @@ export const me = route({
     return jsonReply(200, {
       authEnabled: access !== null,
       readOnly: isReadOnly,
+      features: featuresOf(calls.host).map(({ name }) => name),
       user: access?.user ?? null,
       isRoot: access?.isRoot ?? true,
       roles: access?.roles ?? [],

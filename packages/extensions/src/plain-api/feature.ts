@@ -1,0 +1,27 @@
+/** Lets other extensions add routes to the plain API. See packages/extensions/README.md. */
+
+import type { ExtensionHost } from "@kvorum/server/extension";
+import type { JsonSchema } from "./http/parameters.ts";
+import type { Route } from "./http/route.ts";
+import type { ProblemType } from "./problems.ts";
+
+export interface ApiFeature {
+  /** Listed in the `features` of `GET /me`. */
+  readonly name: string;
+  readonly routes: readonly Route[];
+  /** The OpenAPI schemas that the routes name with `ref`. */
+  readonly schemas?: { readonly [name: string]: JsonSchema };
+  /** The feature's own problem types, for `GET /problems/{code}`. */
+  readonly problems?: readonly ProblemType[];
+}
+
+const TOPIC = "plain-api/feature";
+
+/** Call it from the extension's `start`. It has no effect if the plain API is off. */
+export function addApiFeature(host: Pick<ExtensionHost, "provide">, feature: ApiFeature): void {
+  host.provide(TOPIC, feature);
+}
+
+export function featuresOf(host: Pick<ExtensionHost, "provided">): readonly ApiFeature[] {
+  return host.provided(TOPIC) as readonly ApiFeature[];
+}
