@@ -97,6 +97,8 @@ export interface PeerRequests {
     request: { readonly id: bigint; readonly keys: boolean },
     options: RequestLimits,
   ): Promise<PeerLease>;
+  /** The JSON object of `GET /kvorum/status`. For a Go member, rejects with status 404. */
+  status(urls: readonly string[], options: RequestLimits): Promise<object>;
   /** Closes pooled connections. */
   close(): void;
 }

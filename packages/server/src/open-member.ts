@@ -12,7 +12,7 @@ import {
   threadReaders,
 } from "@kvorum/member";
 import type { AddressBook } from "@kvorum/names";
-import { HttpPeerRequests, HttpTransport } from "@kvorum/peer";
+import { HttpPeerRequests, HttpTransport, type PeerRequests } from "@kvorum/peer";
 import { lmdbEngine, NodeFileSystem } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import { bcryptHasher } from "./auth/passwords.ts";
@@ -30,6 +30,7 @@ import type { MemberTls } from "./tls/create-tls.ts";
 export interface OpenedMember {
   readonly member: GrpcMember;
   readonly transport: HttpTransport;
+  readonly peerRequests: PeerRequests;
   readonly closePeerRequests: () => void;
 }
 
@@ -60,12 +61,13 @@ export async function openMember(
     transport: null,
     member: null,
   };
-  const peerRequests = new HttpPeerRequests({
+  const httpRequests = new HttpPeerRequests({
     timers: ports.timers,
     clusterId: () => opened.member?.clusterId ?? null,
     tls: tls.dialPeer,
     names,
   });
+  const peerRequests = ports.peers?.requests(httpRequests) ?? httpRequests;
   const heap = ports.heap ?? processHeap();
   const member = await GrpcMember.open(
     toMemberSettings(config),
@@ -111,7 +113,7 @@ export async function openMember(
         });
         return ports.peers?.transport(memberId, opened.transport) ?? opened.transport;
       },
-      peerRequests: ports.peers?.requests(peerRequests) ?? peerRequests,
+      peerRequests,
     },
     bootstrap,
     { failed: report, removed: () => report(new MemberRemoved()) },
@@ -120,7 +122,8 @@ export async function openMember(
   return {
     member,
     transport: opened.transport!,
-    closePeerRequests: () => peerRequests.close(),
+    peerRequests,
+    closePeerRequests: () => httpRequests.close(),
   };
 }
 

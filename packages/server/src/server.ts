@@ -273,7 +273,7 @@ async function serve(
       tokens,
       runSliced: (job, done, failed) => member.jobs.run(job, done, failed),
     });
-    const routes = extensions.attach(member, services.routes, passwords);
+    const routes = extensions.attach(member, services.routes, passwords, opened.peerRequests);
     const http2 = createHttp2(config, logger, ports, routes, member, {
       grpc,
       // Plain HTTP requests over HTTP/2, negotiated by ALPN. A gRPC-only port does not serve them.
@@ -285,6 +285,7 @@ async function serve(
     const requests = new PeerRequestHandler({
       services: peerServices(member.replica, (token) => checkPromotion(member, token)),
       clusterId: member.clusterId,
+      status: () => extensions.status.local(member),
       onFailure: (path, error) => member.fail(new HandlerError(path, error)),
     });
     const v2 = config.enableV2

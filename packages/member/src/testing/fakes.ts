@@ -55,6 +55,9 @@ export class FakePeerRequests implements PeerRequests {
   ): Promise<PeerLease> {
     return this.#ask("timeToLive", urls, limits, (answers) => answers.timeToLive?.(request));
   }
+  status(urls: readonly string[], limits: RequestLimits): Promise<object> {
+    return this.#ask<object>("status", urls, limits, () => undefined);
+  }
   close(): void {}
 
   async #ask<T>(

@@ -22,6 +22,7 @@ import {
 } from "../requests-port.ts";
 import { APPLIES_V2, KVORUM_HEADER } from "./kvorum-header.ts";
 import { decodeLease } from "./lease-answer.ts";
+import { MAX_STATUS_BYTES } from "./limits.ts";
 import { decodeMemberList } from "./member-list.ts";
 import { PeerConnections, type PeerRequest, type TlsForConnection } from "./peer-connections.ts";
 import {
@@ -36,7 +37,7 @@ import {
 export interface HttpPeerRequestsOptions {
   readonly timers: Timers;
   /**
-   * Sent with hash requests so that a member of another cluster rejects them; null if not known
+   * Sent with hash and status requests so that a member of another cluster rejects them; null if not known
    * yet.
    */
   readonly clusterId: () => bigint | null;
@@ -106,14 +107,10 @@ export class HttpPeerRequests implements PeerRequests {
   }
 
   hashKv(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
-    const clusterId = this.#options.clusterId();
     const request: PeerRequest = {
       method: "GET",
       path: "/members/hashkv",
-      headers: {
-        "Content-Type": "application/json",
-        ...(clusterId === null ? {} : { "X-Etcd-Cluster-ID": clusterId.toString(16) }),
-      },
+      headers: { "Content-Type": "application/json", ...this.#clusterHeader() },
       body: utf8ToBytes(revision === 0 ? "{}" : `{"revision":${revision}}`),
       isIdempotent: true,
     };
@@ -143,10 +140,24 @@ export class HttpPeerRequests implements PeerRequests {
     });
   }
 
+  status(urls: readonly string[], limits: RequestLimits): Promise<object> {
+    const request: PeerRequest = {
+      ...get("/kvorum/status"),
+      headers: this.#clusterHeader(),
+      maxBodyBytes: MAX_STATUS_BYTES,
+    };
+    return this.#ask(urls, request, limits, NO_VERDICTS, ({ body }) => readObject(body));
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const end of this.#open) end.abort("the connections were closed");
     this.#connections.close();
+  }
+
+  #clusterHeader(): Record<string, string> {
+    const clusterId = this.#options.clusterId();
+    return clusterId === null ? {} : { "X-Etcd-Cluster-ID": clusterId.toString(16) };
   }
 
   /**

@@ -17,3 +17,6 @@ export const MAX_CONNECTIONS_PER_ADDRESS = 16;
 
 /** Maximum idle connections per address, kept for reuse by polls that run every few seconds. */
 export const MAX_IDLE_CONNECTIONS_PER_ADDRESS = 4;
+
+/** Maximum body size in bytes of a response to `GET /kvorum/status`. */
+export const MAX_STATUS_BYTES: number = 256 * 1024;

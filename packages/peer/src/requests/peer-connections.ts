@@ -23,6 +23,8 @@ export interface PeerRequest {
   /** Sent even with a GET. */
   readonly body: Uint8Array | null;
   readonly isIdempotent: boolean;
+  /** The limit on the response body, if it is lower than the default. */
+  readonly maxBodyBytes?: number;
 }
 
 export class PeerConnections {
@@ -40,7 +42,7 @@ export class PeerConnections {
   /** Rejects with PeerRequestError, which includes the signal's reason if that was the cause. */
   async send(url: string, request: PeerRequest, signal: AbortSignal): Promise<HttpResponse> {
     try {
-      return await this.#client.send(url, { ...request, signal, maxBodyBytes: MAX_ANSWER_BYTES });
+      return await this.#client.send(url, { maxBodyBytes: MAX_ANSWER_BYTES, ...request, signal });
     } catch (error) {
       const cause: unknown = signal.aborted ? signal.reason : error;
       const reason = cause instanceof Error ? cause.message : String(cause);

@@ -6,6 +6,7 @@
  *   GET  /members/hashkv        a hash of the keys; the request has a body
  *   GET  /version, /downgrade/enabled
  *   POST /leases, /leases/internal
+ *   GET  /kvorum/status         the status for extensions, which etcd does not serve
  *
  * Statuses and error messages match etcd's. Raft paths and all other paths are handled elsewhere.
  */
@@ -32,6 +33,8 @@ import {
 export interface PeerRequestHandlerOptions {
   readonly services: PeerServices;
   readonly clusterId: bigint;
+  /** Returns the JSON value for `/kvorum/status`. If absent, the path is not served. */
+  readonly status?: () => object;
   /**
    * Called if a service fails with anything other than a RequestError, which is a bug. The peer
    * gets a 500.
@@ -80,6 +83,10 @@ export class PeerRequestHandler {
       case "/leases/internal":
         if (allowsPost(exchange)) this.#timeToLive(exchange);
         return true;
+      case "/kvorum/status":
+        if (this.#options.status === undefined) return false;
+        if (allows(exchange, "GET")) this.#status(exchange, this.#options.status);
+        return true;
       default:
         if (!path.startsWith(PROMOTE_PREFIX)) return false;
         if (allows(exchange, "POST")) this.#promote(exchange, path.slice(PROMOTE_PREFIX.length));
@@ -99,6 +106,15 @@ export class PeerRequestHandler {
       `"storage":${goJsonString(storage ?? "unknown")}}`;
     response.setHeader(KVORUM_HEADER, String(APPLIES_V2));
     respond(response, 200, "application/json", body);
+  }
+
+  /** Like the Raft paths, requires the cluster ID, which a web page cannot send cross-origin. */
+  #status({ request, response }: Exchange, status: () => object): void {
+    if (request.headers["x-etcd-cluster-id"] === this.#clusterIdText) {
+      respond(response, 200, "application/json", JSON.stringify(status()));
+    } else {
+      refuse(response, 412, "cluster ID mismatch");
+    }
   }
 
   #downgrade(exchange: Exchange): void {

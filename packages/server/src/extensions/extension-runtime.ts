@@ -9,6 +9,7 @@ import type { LookupFunction } from "node:net";
 import { assert, type Clock, type Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
+import type { PeerRequests } from "@kvorum/peer";
 import { RequestError } from "@kvorum/proto";
 import type { Counter, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { Passwords } from "../auth/passwords.ts";
@@ -34,6 +35,7 @@ import { interceptHandler } from "./intercepted-exchange.ts";
 import { InterceptorChain } from "./interceptor-chain.ts";
 import { type LocalCaller, ReplicaView } from "./replica-view.ts";
 import { settingsOf } from "./settings.ts";
+import { StatusExchange } from "./status-exchange.ts";
 import { Supervisor } from "./supervisor.ts";
 
 export interface ExtensionRuntimeOptions {
@@ -47,7 +49,15 @@ export interface ExtensionRuntimeOptions {
   readonly httpRoutes: RouteTable;
 }
 
+interface Attached {
+  readonly member: GrpcMember;
+  readonly routes: GrpcRoutes;
+  readonly replica: ReplicaView;
+  readonly peerRequests: PeerRequests;
+}
+
 export class ExtensionRuntime {
+  readonly status: StatusExchange = new StatusExchange();
   readonly #options: ExtensionRuntimeOptions;
   readonly #chain = new InterceptorChain();
   readonly #supervisors: Supervisor[] = [];
@@ -57,7 +67,7 @@ export class ExtensionRuntime {
   readonly #provided = new Map<string, readonly unknown[]>();
   readonly #ready: Promise<void>;
   #setReady = (): void => {};
-  #attached: { member: GrpcMember; routes: GrpcRoutes; replica: ReplicaView } | null = null;
+  #attached: Attached | null = null;
 
   constructor(options: ExtensionRuntimeOptions) {
     this.#options = options;
@@ -94,7 +104,12 @@ export class ExtensionRuntime {
   }
 
   /** Connects the extensions to the open member. Returns the routes that clients must use. */
-  attach(member: GrpcMember, serviceRoutes: GrpcRoutes, passwords: Passwords): GrpcRoutes {
+  attach(
+    member: GrpcMember,
+    serviceRoutes: GrpcRoutes,
+    passwords: Passwords,
+    peerRequests: PeerRequests,
+  ): GrpcRoutes {
     const intercept = (call: CallContext) =>
       this.#chain.run({
         api: this.#apis.get(call.peer) ?? (call instanceof GatewayCall ? "gateway" : "grpc"),
@@ -105,7 +120,7 @@ export class ExtensionRuntime {
       });
     const routes = this.#chain.isEmpty ? serviceRoutes : interceptRoutes(serviceRoutes, intercept);
     const replica = new ReplicaView(member, passwords, (caller) => originOf(member, caller));
-    this.#attached = { member, routes, replica };
+    this.#attached = { member, routes, replica, peerRequests };
     return routes;
   }
 
@@ -115,11 +130,13 @@ export class ExtensionRuntime {
   }
 
   setReady(): void {
+    this.status.isServing = true;
     this.#setReady();
   }
 
   /** Signals tasks and long-lived responses to finish, so that they do not delay the shutdown. */
   beginShutdown(): void {
+    this.status.isServing = false;
     this.#stopping.abort();
   }
 
@@ -164,6 +181,9 @@ export class ExtensionRuntime {
       },
       provided,
       openCall: (path, caller) => this.#openCall(name, attached(), path, caller),
+      publishStatus: (read) =>
+        this.status.publish(name, read, (error) => supervisor.report("status", error)),
+      clusterStatus: () => this.status.cluster(attached().member, attached().peerRequests),
       get replica() {
         return attached().replica;
       },
@@ -179,7 +199,7 @@ export class ExtensionRuntime {
 
   #openCall(
     api: string,
-    { member, routes }: { readonly member: GrpcMember; readonly routes: GrpcRoutes },
+    { member, routes }: Attached,
     path: string,
     caller: LocalCaller,
   ): LocalStream {

@@ -14,6 +14,7 @@ import type { RouteOptions } from "../http/route-table.ts";
 import type { LocalStream } from "../services/local-call.ts";
 import type { Interceptor } from "./interceptor.ts";
 import type { LocalCaller, ReplicaView } from "./replica-view.ts";
+import type { MemberReport } from "./status-exchange.ts";
 
 /** Describes an extension. This part is always loaded, so it must be small. */
 export interface Extension<Flags extends FlagTable = FlagTable> {
@@ -73,6 +74,14 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
    * checks as a call from the network. Available once `ready` has resolved.
    */
   openCall(path: string, caller: LocalCaller): LocalStream;
+  /**
+   * Publishes a JSON section of at most 8 KiB under the extension's name in `GET /kvorum/status`.
+   * Anyone who can use the peer port can read it, so it must not contain keys, values, user names
+   * or credentials. `read` runs for each request and must be cheap.
+   */
+  publishStatus(read: () => object): void;
+  /** Fetches the status of every member, including this one, within 2 s. Available once `ready` has resolved. */
+  clusterStatus(): Promise<MemberReport[]>;
   /** Available once `ready` has resolved, and therefore in every route, interceptor and task. */
   readonly replica: ReplicaView;
   /** Resolves when the member serves clients. Stays pending if startup fails. */

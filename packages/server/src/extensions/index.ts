@@ -28,3 +28,4 @@ export type {
 } from "./interceptor.ts";
 export type { LocalCaller, ReplicaView, UserAccess } from "./replica-view.ts";
 export { flagsOf } from "./settings.ts";
+export type { MemberReport, PublishedStatus } from "./status-exchange.ts";

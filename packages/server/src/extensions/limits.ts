@@ -10,3 +10,8 @@ export const STOP_TIMEOUT_MS = 3000;
 
 /** An extension's failures are logged at most once per interval. All of them are counted. */
 export const FAILURE_LOG_INTERVAL_MS = 1000;
+
+/** The largest status section of one extension, as JSON. A larger one is omitted and logged. */
+export const MAX_STATUS_SECTION_BYTES = 8192;
+/** A member that does not send its status within this time is reported as unreachable. */
+export const STATUS_TIMEOUT_MS = 2000;

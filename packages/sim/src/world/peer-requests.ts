@@ -46,6 +46,11 @@ export class SimulatedPeerRequests implements PeerRequests {
     return this.#ask(urls, limits, (services) => services.isDowngradeEnabled());
   }
 
+  /** Simulated members run no extensions. */
+  status(): Promise<object> {
+    return Promise.reject(new PeerRequestError("GET /kvorum/status: status 404", 404));
+  }
+
   promote(
     urls: readonly string[],
     id: bigint,
