@@ -239,6 +239,8 @@ async function serve(
     lookup: names.lookup,
     registry,
     failures: metrics.extensionFailures,
+    tls,
+    maxConnections: maxClientConnections(),
     httpRoutes,
   });
   let opened: OpenedMember;

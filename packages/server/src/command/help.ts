@@ -72,6 +72,7 @@ function defaultText(kind: FlagKind, initial: unknown): string {
       return joinUrls(initial as readonly ServerUrl[]);
     case "origins":
     case "list":
+    case "repeated":
     case "set":
     case "deprecation":
       return (initial as readonly string[]).join(",");

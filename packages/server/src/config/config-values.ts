@@ -28,6 +28,7 @@ const commaSeparatedKinds: ReadonlySet<FlagKind> = new Set<FlagKind>([
   "urls",
   "optionalUrls",
   "origins",
+  "repeated",
   "gates",
   "deprecation",
 ]);

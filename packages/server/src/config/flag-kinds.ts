@@ -25,6 +25,8 @@ export interface KindValues {
   readonly origins: readonly string[];
   /** In the order given. */
   readonly list: readonly string[];
+  /** A list that accumulates when the flag is repeated. */
+  readonly repeated: readonly string[];
   /** Sorted and deduplicated. */
   readonly set: readonly string[];
   readonly clusterState: "new" | "existing";
@@ -96,6 +98,7 @@ export const kindParsers: { readonly [K in FlagKind]: Parser<K> } = {
   optionalUrls: (text) => (text === "" ? [] : parseServerUrls(text)),
   origins: parseOrigins,
   list: (text) => text.split(","),
+  repeated: (text, before) => [...before, ...text.split(",").filter((part) => part !== "")],
   set: (text) => [...new Set(text.split(","))].sort(compareCodeUnits),
   clusterState: (text) => choice(text, ["new", "existing"]),
   fallback: (text) => choice(text, ["exit", "proxy"]),

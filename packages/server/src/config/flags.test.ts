@@ -25,6 +25,7 @@ const samples: { readonly [K in FlagKind]: string } = {
   optionalUrls: "http://127.0.0.1:1",
   origins: "http://a.example",
   list: "b,a",
+  repeated: "b,a,b",
   set: "b,a,b",
   clusterState: "existing",
   fallback: "proxy",

@@ -30,6 +30,7 @@ import type {
   ExtensionHttpHandler,
   ExtensionSettings,
 } from "./extension.ts";
+import { type ExtensionListenerOptions, listenHttp } from "./extension-listener.ts";
 import { interceptRoutes, observeProposal } from "./intercepted-calls.ts";
 import { interceptHandler } from "./intercepted-exchange.ts";
 import { InterceptorChain } from "./interceptor-chain.ts";
@@ -47,6 +48,9 @@ export interface ExtensionRuntimeOptions {
   readonly registry: MetricsRegistry;
   readonly failures: Labelled<Counter>;
   readonly httpRoutes: RouteTable;
+  readonly tls: ExtensionListenerOptions["tls"];
+  /** The connection limit of each listener. */
+  readonly maxConnections: number;
 }
 
 interface Attached {
@@ -168,6 +172,14 @@ export class ExtensionRuntime {
       ...settings,
       serveHttp: (pattern, handler, options) =>
         httpRoutes.add(pattern, guardHandler(handler, pattern, supervisor), options),
+      serveHttpOn: (urls, handler) =>
+        listenHttp(urls, guardHandler(handler, "listener", supervisor), {
+          ...this.#options,
+          log,
+          supervisor,
+          ready,
+          stopping,
+        }),
       intercept: (interceptor) => {
         assert(this.#attached === null, `extension ${name} added an interceptor after startup`);
         this.#chain.add(interceptor, (error) => supervisor.report("interceptor", error));

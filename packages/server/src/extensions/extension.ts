@@ -9,6 +9,7 @@ import type { Clock, Timers } from "@kvorum/base";
 import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { FlagTable, FlagValues } from "../config/flags.ts";
 import type { ServerConfig } from "../config/server-config.ts";
+import type { ServerUrl } from "../config/server-url.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { RouteOptions } from "../http/route-table.ts";
 import type { LocalStream } from "../services/local-call.ts";
@@ -53,6 +54,11 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
    * has no authentication of its own. If the handler throws or rejects, the response is a 500.
    */
   serveHttp(pattern: string, handler: ExtensionHttpHandler, options?: RouteOptions): void;
+  /**
+   * Binds `urls` and serves every path on them with `handler`, using the TLS settings of the client
+   * port. Await it in `start`, so that an unusable URL prevents startup.
+   */
+  serveHttpOn(urls: readonly ServerUrl[], handler: ExtensionHttpHandler): Promise<void>;
   /** Adds an interceptor for every client request: gRPC, the gateway, v2 and extensions. */
   intercept(interceptor: Interceptor): void;
   /**

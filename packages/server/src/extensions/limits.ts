@@ -8,6 +8,8 @@ export const TASK_RETRY_MAX_MS = 30_000;
 /** How long shutdown waits for an extension's tasks and cleanup before it logs a warning and proceeds. */
 export const STOP_TIMEOUT_MS = 3000;
 
+/** How long shutdown waits for the requests on an extension's listener. Below STOP_TIMEOUT_MS. */
+export const LISTENER_GRACE_MS = 2000;
 /** An extension's failures are logged at most once per interval. All of them are counted. */
 export const FAILURE_LOG_INTERVAL_MS = 1000;
 

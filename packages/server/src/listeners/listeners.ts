@@ -70,7 +70,8 @@ interface OfUrls {
   readonly ofEach: readonly ClientListener[];
 }
 
-function listenersOf(
+/** @throws Error for an invalid port */
+export function listenersOf(
   urls: readonly ServerUrl[],
   side: ServerSide | null,
   limits: Pick<ClientListenerOptions, "maxConnections" | "isPortShared" | "held">,

@@ -28,6 +28,8 @@ import { ServerSide } from "./server-side.ts";
 export interface MemberTls {
   /** For the https and unixs URLs of clients and metrics; null if there are none. */
   readonly client: ServerSide | null;
+  /** Returns the client settings for further listen URLs, or null if none of them uses TLS. */
+  clientFor(urls: readonly ServerUrl[]): Promise<ServerSide | null>;
   /** For the https URLs of peers; null if there are none. */
   readonly peer: ServerSide | null;
   /** Options for one new connection to a peer; throws while certificate files are unusable. */
@@ -104,14 +106,20 @@ export async function createTls(
     checkFiles(peer.files);
     const dialPeer = peerDialing({ ...peer, protocol, domain: ports.peerDomain ?? null });
     checkPeerChains(peer.files, ports.clock.wallMs());
-    return { client: await clientSide(), peer: peerSide, dialPeer };
+    const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config;
+    const client = await clientSide([
+      ...listenClientUrls,
+      ...listenClientHttpUrls,
+      ...listenMetricsUrls,
+    ]);
+    const clientFor = async (urls: readonly ServerUrl[]) =>
+      urls.some(isSecureUrl) ? (client ?? (await clientSide(urls))) : null;
+    return { client, clientFor, peer: peerSide, dialPeer };
   } catch (error) {
     throw error instanceof TlsRefused ? error : new TlsRefused("failed to set up TLS", error);
   }
 
-  async function clientSide(): Promise<ServerSide | null> {
-    const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = config;
-    const urls = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls];
+  async function clientSide(urls: readonly ServerUrl[]): Promise<ServerSide | null> {
     try {
       return await serve("client", await resolveFiles("client", config, logger, ports), urls);
     } catch (error) {
