@@ -208,3 +208,25 @@ test("a time-sliced job returns its result or rejects with its error", async (t)
   assert.equal(await host.runSliced(count(1000)), 1000);
   await assert.rejects(host.runSliced(count(3, new Error("bug"))), /bug/);
 });
+
+test("onApplied reports each entry in order, and a failing listener does not stop the member", async (t) => {
+  const seen: { index: number; revision: number | undefined }[] = [];
+  const { etcd, host } = await startWithHost(t, (given) => {
+    given.onApplied(() => assert.fail("a bug in the listener"));
+    given.onApplied(({ Index }, { answer }) =>
+      seen.push({ index: Index, revision: answer?.revision }),
+    );
+  });
+  await etcd.put("a", "1");
+  assert.deepEqual(seen.at(-1), { index: host.replica.applied.index, revision: 2 });
+  assert.ok(seen.every(({ index }, position) => index === position + 1));
+});
+
+test("exportSnapshot returns the applied state with the v2 store", async (t) => {
+  const { etcd, host } = await startWithHost(t);
+  await etcd.put("a", "1");
+  const snapshot = await host.replica.exportSnapshot(host.stopping);
+  snapshot.close();
+  assert.equal(snapshot.index, host.replica.applied.index);
+  assert.ok(snapshot.keyspace !== null && snapshot.keyspace.index > 0);
+});

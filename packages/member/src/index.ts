@@ -28,6 +28,8 @@ export {
 export type { FetchRequest, FetchResult, RecordReaders } from "./common/record-readers.ts";
 export { type ExportedDatabase, isExportFile } from "./disk/database-export.ts";
 export { databaseSizeFields } from "./disk/defragmentation.ts";
+export { minLeaseTtlSeconds } from "./disk/disk.ts";
+export type { AppliedListener } from "./log/applied-log.ts";
 export { RequestIds } from "./log/request-ids.ts";
 export type { Maintenance } from "./maintenance.ts";
 export { Member, type MemberEvents, type MemberStatus } from "./member.ts";

@@ -31,6 +31,7 @@ import {
 import { prepareData } from "./disk/data-preparation.ts";
 import { type Disk, openDisk } from "./disk/disk.ts";
 import type { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
+import type { AppliedLog } from "./log/applied-log.ts";
 import type { Maintenance } from "./maintenance.ts";
 import { createParts, type MemberParts } from "./parts.ts";
 import type { AppendStatistics } from "./peers/append-statistics.ts";
@@ -71,6 +72,7 @@ export class Member {
   readonly leases: Leases;
   readonly leaseCheckpoints: LeaseCheckpoints;
   readonly maintenance: Maintenance;
+  readonly appliedLog: Pick<AppliedLog, "listen" | "retain">;
   readonly appends: AppendStatistics;
   /** Records what blocked the event loop, and for how long. */
   readonly loopHolds: LoopHolds;
@@ -142,6 +144,7 @@ export class Member {
     this.leases = parts.leases;
     this.leaseCheckpoints = parts.leaseCheckpoints;
     this.maintenance = parts.maintenance;
+    this.appliedLog = parts.appliedLog;
     this.appends = parts.appends;
     this.loopHolds = parts.loopHolds;
     this.#reactions = new Reactions(parts, world.metrics);

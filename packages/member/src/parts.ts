@@ -30,6 +30,7 @@ import { KeyspaceExpiry } from "./leases/keyspace-expiry.ts";
 import { LeaseCheckpoints } from "./leases/lease-checkpoints.ts";
 import { LeaseExpiry } from "./leases/lease-expiry.ts";
 import { LeaseForwarding } from "./leases/lease-forwarding.ts";
+import { AppliedLog } from "./log/applied-log.ts";
 import { ApplyTiming } from "./log/apply-timing.ts";
 import { EffectLoop } from "./log/effect-loop.ts";
 import { LinearizableReads } from "./log/linearizable-reads.ts";
@@ -346,6 +347,7 @@ function createRequests(
 
 /** The member's background tasks. */
 interface Duties {
+  readonly appliedLog: AppliedLog;
   readonly applyTiming: ApplyTiming;
   readonly upkeep: Upkeep;
   readonly duties: ClusterDuties;
@@ -361,7 +363,9 @@ function createDuties(
   requestTimeoutMs: number,
 ): Duties {
   const { clock, timers, logger, metrics } = world;
+  const appliedLog = new AppliedLog();
   const upkeep = new Upkeep({
+    appliedLog,
     disk,
     settings,
     world,
@@ -408,5 +412,5 @@ function createDuties(
     slowMs: settings.warningApplyDurationMs,
     logger,
   });
-  return { applyTiming, upkeep, duties, leaseExpiry, keyspaceExpiry, maintenance };
+  return { appliedLog, applyTiming, upkeep, duties, leaseExpiry, keyspaceExpiry, maintenance };
 }

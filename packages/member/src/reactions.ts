@@ -38,7 +38,7 @@ export class Reactions implements EffectLoopEvents {
   // Entries ----------------------------------------------------------------------------------
 
   applied(outcome: ApplyOutcome, entry: raftpb.Entry): void {
-    const { applyTiming, duties, leadership, logger, loop, upkeep } = this.#parts;
+    const { appliedLog, applyTiming, duties, leadership, logger, loop, upkeep } = this.#parts;
     if (outcome.fault !== null) {
       logger.warn("left out an entry of the log that no member writes", {
         index: entry.Index,
@@ -48,6 +48,7 @@ export class Reactions implements EffectLoopEvents {
     if (outcome.requestField !== 0) {
       applyTiming.count(outcome.requestField, outcome.error === null);
     }
+    appliedLog.applied(entry, outcome);
     upkeep.snapshots.applied(entry.Index, entry.Term);
     if (outcome.raiseNoSpace) duties.alarms.raiseNoSpace();
     if (outcome.compaction !== null) upkeep.compactions.wake();

@@ -73,10 +73,11 @@ export {
   type SnapshotName,
   type StartSnapshot,
 } from "./snapshot/snapshot-files.ts";
+export { CommittedLogReader, MissingEntryError } from "./wal/committed-log-reader.ts";
 export { LockedLog, readWalSnapshots } from "./wal/locked-log.ts";
 export { isVacantLogDirectory } from "./wal/log-directory.ts";
 export type { LogContents, SnapshotMarker, SnapshotRecords } from "./wal/log-reader.ts";
-export { purgeSegments } from "./wal/purge-segments.ts";
+export { type LogRetention, purgeSegments } from "./wal/purge-segments.ts";
 export type { Repair } from "./wal/repair.ts";
 export { lastIndexOfRunningLog } from "./wal/running-log.ts";
 export {

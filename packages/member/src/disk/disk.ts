@@ -333,7 +333,7 @@ function checkAgainstLog(store: Store, snapshotIndex: number, file: string): voi
 }
 
 /** ceil(floor(3 * election ticks / 2) * heartbeat) in seconds: 2 by default. */
-function minLeaseTtlSeconds(settings: MemberSettings): number {
+export function minLeaseTtlSeconds(settings: MemberSettings): number {
   const electionTicks = Math.floor(settings.electionTimeoutMs / settings.heartbeatIntervalMs);
   return Math.ceil((Math.floor((3 * electionTicks) / 2) * settings.heartbeatIntervalMs) / 1000);
 }

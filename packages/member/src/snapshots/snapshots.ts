@@ -14,7 +14,7 @@
 
 import { assert, type Clock } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
-import { purgeSegments } from "@kvorum/storage";
+import { type LogRetention, purgeSegments } from "@kvorum/storage";
 import { encodeSnapshotTree, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { Disk } from "../disk/disk.ts";
@@ -172,13 +172,14 @@ export class Snapshots {
     this.#options.disk.wal.release(pending.index);
   }
 
-  purge(): void {
+  purge(retentions: readonly LogRetention[] = []): void {
     const { disk, settings } = this.#options;
     if (settings.maxWalFiles > 0) {
       purgeSegments({
         fileSystem: disk.fileSystem,
         directory: disk.directory.walDirectory,
         keep: settings.maxWalFiles,
+        retentions,
       });
     }
     if (settings.maxSnapshotFiles > 0) disk.snapshotFiles.purge(settings.maxSnapshotFiles);

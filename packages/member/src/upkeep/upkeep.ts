@@ -11,6 +11,7 @@ import type { Leading } from "../common/interfaces.ts";
 import type { MemberSettings, MemberWorld } from "../common/member-options.ts";
 import { BackendCommits } from "../disk/backend-commits.ts";
 import type { Disk } from "../disk/disk.ts";
+import type { AppliedLog } from "../log/applied-log.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 import type { Proposer } from "../log/proposer.ts";
 import type { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
@@ -32,6 +33,7 @@ export interface UpkeepOptions {
   /** Reports whether log entries must be retained for followers catching up after a snapshot. */
   readonly outgoing: Pick<OutgoingSnapshots, "holdsLog">;
   readonly loop: Pick<EffectLoop, "schedule">;
+  readonly appliedLog: Pick<AppliedLog, "retentions">;
   readonly failure: Failure;
 }
 
@@ -158,10 +160,10 @@ export class Upkeep {
   }
 
   #armPurge(): void {
-    const { world, failure } = this.#options;
+    const { appliedLog, world, failure } = this.#options;
     this.#purgeTimer = world.timers.after(PURGE_INTERVAL_MS, () => {
       this.#armPurge();
-      failure.guard(() => this.snapshots.purge());
+      failure.guard(() => this.snapshots.purge(appliedLog.retentions));
     });
   }
 

@@ -65,6 +65,8 @@ export class ExtensionRuntime {
   readonly #options: ExtensionRuntimeOptions;
   readonly #chain = new InterceptorChain();
   readonly #supervisors: Supervisor[] = [];
+  /** Registrations that wait for the member to open. */
+  readonly #onAttach: ((member: GrpcMember) => void)[] = [];
   readonly #stopping = new AbortController();
   /** The extension that opened each local call. */
   readonly #apis = new WeakMap<Peer, string>();
@@ -124,6 +126,7 @@ export class ExtensionRuntime {
       });
     const routes = this.#chain.isEmpty ? serviceRoutes : interceptRoutes(serviceRoutes, intercept);
     const replica = new ReplicaView(member, passwords, (caller) => originOf(member, caller));
+    for (const register of this.#onAttach) register(member);
     this.#attached = { member, routes, replica, peerRequests };
     return routes;
   }
@@ -168,6 +171,10 @@ export class ExtensionRuntime {
       return this.#attached;
     };
     const provided = (topic: string) => this.#provided.get(topic) ?? [];
+    const onAttach = (register: (member: GrpcMember) => void): void => {
+      assert(this.#attached === null, `extension ${name} subscribed to the log after startup`);
+      this.#onAttach.push(register);
+    };
     return {
       ...settings,
       serveHttp: (pattern, handler, options) =>
@@ -184,6 +191,17 @@ export class ExtensionRuntime {
         assert(this.#attached === null, `extension ${name} added an interceptor after startup`);
         this.#chain.add(interceptor, (error) => supervisor.report("interceptor", error));
       },
+      onApplied: (listener) =>
+        onAttach(({ replica }) =>
+          replica.appliedLog.listen((entry, outcome) => {
+            try {
+              listener(entry, outcome);
+            } catch (error) {
+              supervisor.report("applied entry", error);
+            }
+          }),
+        ),
+      retainLog: (retention) => onAttach(({ replica }) => replica.appliedLog.retain(retention)),
       run: (task, work) => supervisor.run(task, work),
       runSliced: (job) => supervisor.runSliced(job),
       onStop: (cleanup) => supervisor.onStop(cleanup),

@@ -6,6 +6,8 @@
 
 import type { LookupFunction } from "node:net";
 import type { Clock, Timers } from "@kvorum/base";
+import type { AppliedListener } from "@kvorum/member";
+import type { LogRetention } from "@kvorum/storage";
 import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
 import type { FlagTable, FlagValues } from "../config/flags.ts";
 import type { ServerConfig } from "../config/server-config.ts";
@@ -61,6 +63,13 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   serveHttpOn(urls: readonly ServerUrl[], handler: ExtensionHttpHandler): Promise<void>;
   /** Adds an interceptor for every client request: gRPC, the gateway, v2 and extensions. */
   intercept(interceptor: Interceptor): void;
+  /**
+   * Observes each entry that this member applies, including writes through other members and the
+   * entries that it applies again after a crash. Call it in `start`.
+   */
+  onApplied(listener: AppliedListener): void;
+  /** Keeps WAL segments for a reader of `replica.directories.wal`. Call it in `start`. */
+  retainLog(retention: LogRetention): void;
   /**
    * Runs a background task once the member serves clients. If the task rejects, it is restarted
    * with exponential backoff. It must return promptly when `stopping` is aborted.

@@ -2,7 +2,7 @@
 
 import { bytesToUtf8 } from "@kvorum/base";
 import type { CallContext } from "@kvorum/http2";
-import type { MemberStatus } from "@kvorum/member";
+import { type ExportedDatabase, type MemberStatus, minLeaseTtlSeconds } from "@kvorum/member";
 import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
 import type { KeyBrowser } from "@kvorum/store";
 import type { Identity } from "../auth/callers.ts";
@@ -60,6 +60,21 @@ export class ReplicaView {
   get revision(): number {
     return this.#member.store.revision;
   }
+  /** The last applied entry. `revision` is the result of the entries up to it. */
+  get applied(): { readonly index: number; readonly term: number } {
+    const { appliedIndex, appliedTerm } = this.#member.store;
+    return { index: appliedIndex, term: appliedTerm };
+  }
+  /** The settings that affect the result of applying an entry. An offline replay needs them. */
+  get applySettings(): { readonly minLeaseTtlSeconds: number; readonly maxLearners: number } {
+    const { settings } = this.#member.replica;
+    return { minLeaseTtlSeconds: minLeaseTtlSeconds(settings), maxLearners: settings.maxLearners };
+  }
+  /** Startup removes the entries of `snap` whose names start with `tmp`. */
+  get directories(): { readonly wal: string; readonly snap: string } {
+    const { walDirectory, snapDirectory } = this.#member.disk.directory;
+    return { wal: walDirectory, snap: snapDirectory };
+  }
   /** Older revisions cannot be read. Not positive before the first compaction. */
   get compactRevision(): number {
     return this.#member.store.compactRevision;
@@ -98,6 +113,14 @@ export class ReplicaView {
 
   members(): readonly etcdserverpb.Member[] {
     return this.#member.members();
+  }
+
+  /**
+   * Exports a consistent snapshot of the last applied state: a bbolt file and the v2 store. The
+   * caller must close it.
+   */
+  exportSnapshot(signal: AbortSignal): Promise<ExportedDatabase> {
+    return this.#member.replica.maintenance.exportDatabase(signal);
   }
 
   /** Resolves with null once this member has applied everything that was committed before the call. */

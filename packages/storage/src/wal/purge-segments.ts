@@ -2,21 +2,36 @@
 
 import { join } from "node:path";
 import type { FileSystem } from "../file-system.ts";
-import { listSegments } from "./segment-name.ts";
+import { listSegments, type SegmentName } from "./segment-name.ts";
+
+/** Keeps the segments that a reader of the log still needs. */
+export interface LogRetention {
+  /** The first entry to keep. The owner advances it as it reads. */
+  firstIndex: number;
+  /** The oldest of these segments are removed anyway while their total size exceeds this limit. */
+  readonly maxBytes: number;
+}
 
 /**
- * Removes the oldest segments beyond `keep`, stopping at the first locked one. Returns the removed
- * names.
+ * Removes the oldest segments beyond `keep`, stopping at the first locked or retained one. Returns
+ * the removed names.
  */
 export function purgeSegments(options: {
   fileSystem: FileSystem;
   directory: string;
   keep: number;
+  retentions?: readonly LogRetention[];
 }): string[] {
-  const { fileSystem, directory } = options;
+  const { fileSystem, directory, retentions = [] } = options;
   const segments = listSegments(fileSystem, directory);
+  const sizeOf = ({ name }: SegmentName): number =>
+    fileSystem.status(join(directory, name))?.sizeBytes ?? 0;
+  const keep = Math.max(
+    options.keep,
+    ...retentions.map((retention) => retainedCount(segments, retention, sizeOf)),
+  );
   const removed: string[] = [];
-  for (const segment of segments.slice(0, Math.max(0, segments.length - options.keep))) {
+  for (const segment of segments.slice(0, Math.max(0, segments.length - keep))) {
     const path = join(directory, segment.name);
     const file = fileSystem.open(path, "write");
     try {
@@ -28,4 +43,21 @@ export function purgeSegments(options: {
     }
   }
   return removed;
+}
+
+/** Returns how many of the newest segments the retention keeps. */
+function retainedCount(
+  segments: readonly SegmentName[],
+  { firstIndex, maxBytes }: LogRetention,
+  sizeOf: (segment: SegmentName) => number,
+): number {
+  let count = 0;
+  let bytes = 0;
+  for (const segment of segments.toReversed()) {
+    bytes += sizeOf(segment);
+    if (bytes > maxBytes) break;
+    count++;
+    if (segment.index <= firstIndex) break;
+  }
+  return count;
 }

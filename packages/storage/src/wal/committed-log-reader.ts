@@ -1,0 +1,170 @@
+/**
+ * Follows the WAL of a running member and returns its committed entries in order. It takes no lock
+ * and may run in another process.
+ *
+ * The WAL also contains entries that a later leader replaced. An entry is returned only after a
+ * record proves that it is committed: a hard state, a snapshot record, or a later entry that the
+ * caller knows to be committed (by raft's log matching property).
+ */
+
+import { join } from "node:path";
+import { CorruptionError } from "@kvorum/base";
+import type { raftpb } from "@kvorum/proto";
+import type { FileSystem } from "../file-system.ts";
+import type { SnapshotMarker } from "./log-reader.ts";
+import { RecordType } from "./record.ts";
+import { parseEntry, parseHardState, parseSnapshotRecord } from "./record-data.ts";
+import { listSegments, type SegmentName } from "./segment-name.ts";
+import { SegmentReader, TornRecordError } from "./segment-reader.ts";
+
+/** A record that is being written can look corrupt, but not repeatedly. */
+const ATTEMPTS = 10;
+
+/** The WAL does not contain the entry: it was purged, or skipped by a snapshot from the leader. */
+export class MissingEntryError extends Error {
+  override readonly name = "MissingEntryError";
+
+  constructor(index: number) {
+    super(`the write-ahead log does not contain entry ${index}`);
+  }
+}
+
+export class CommittedLogReader {
+  readonly #fileSystem: FileSystem;
+  readonly #directory: string;
+  #position: { segment: SegmentName; offset: number; crc: number } | null = null;
+  /** Consecutive entries starting at `#nextIndex`. The first `#committedCount` are committed. */
+  #pending: raftpb.Entry[] = [];
+  #committedCount = 0;
+  #committedBytes = 0;
+  #nextIndex: number;
+  /** No entry after the committed ones can be read. */
+  #hasGap = false;
+
+  constructor(options: { fileSystem: FileSystem; directory: string; firstIndex: number }) {
+    this.#fileSystem = options.fileSystem;
+    this.#directory = options.directory;
+    this.#nextIndex = options.firstIndex;
+  }
+
+  /**
+   * Returns the next entries up to `limit`, which must be committed. Stops after the entry that
+   * reaches `maxBytes`. The result is empty if the member has not written the next entry yet.
+   * @throws MissingEntryError; CorruptionError; StorageError
+   */
+  read(limit: SnapshotMarker, maxBytes: number): raftpb.Entry[] {
+    this.#commitIfPresent(limit);
+    for (let attempt = 1; ; attempt++) {
+      try {
+        while (!this.#isSatisfied(limit, maxBytes) && this.#readSegment(limit, maxBytes));
+        break;
+      } catch (error) {
+        if (!(error instanceof CorruptionError) || attempt === ATTEMPTS) throw error;
+      }
+    }
+    if (this.#hasGap && this.#committedCount === 0) throw new MissingEntryError(this.#nextIndex);
+    const available = Math.min(this.#committedCount, limit.index - this.#nextIndex + 1);
+    let count = 0;
+    let bytes = 0;
+    while (count < available && bytes < maxBytes) bytes += sizeOf(this.#pending[count++]!);
+    this.#nextIndex += count;
+    this.#committedCount -= count;
+    this.#committedBytes -= bytes;
+    return this.#pending.splice(0, count);
+  }
+
+  #isSatisfied(limit: SnapshotMarker, maxBytes: number): boolean {
+    const hasLimit = this.#nextIndex + this.#committedCount > limit.index;
+    return this.#hasGap || hasLimit || this.#committedBytes >= maxBytes;
+  }
+
+  /** Reads from the current segment. Returns true after moving on to the next one. */
+  #readSegment(limit: SnapshotMarker, maxBytes: number): boolean {
+    // List first: a segment is complete only if its successor existed before it was read.
+    const segments = listSegments(this.#fileSystem, this.#directory);
+    const segment =
+      this.#position?.segment ?? segments.findLast(({ index }) => index <= this.#nextIndex);
+    if (segment === undefined || !segments.some(({ name }) => name === segment.name)) {
+      this.#hasGap = true;
+      return false;
+    }
+    this.#position ??= { segment, offset: 0, crc: 0 };
+    const position = this.#position;
+    const successor = segments.find(({ sequence }) => sequence > segment.sequence);
+    const file = this.#fileSystem.open(join(this.#directory, segment.name), "read");
+    try {
+      const reader = new SegmentReader(file, { crc: position.crc, isLast: !successor });
+      reader.offset = position.offset;
+      while (reader.next()) {
+        if (reader.data !== null && !this.#take(reader.type, reader.data, limit)) {
+          const at = { file: file.path, offset: reader.recordOffset };
+          throw new CorruptionError("wal: a record does not match its type", at);
+        }
+        position.offset = reader.offset;
+        position.crc = reader.crc;
+        if (this.#isSatisfied(limit, maxBytes)) return false;
+      }
+    } catch (error) {
+      if (!(error instanceof TornRecordError)) throw error;
+    } finally {
+      file.close();
+    }
+    if (successor === undefined) return false;
+    this.#hasGap = successor.sequence !== segment.sequence + 1;
+    this.#position = { segment: successor, offset: 0, crc: position.crc };
+    return true;
+  }
+
+  /** Returns false if the record cannot be parsed. */
+  #take(type: number, data: Uint8Array, limit: SnapshotMarker): boolean {
+    if (type === RecordType.entry) {
+      const entry = parseEntry(data);
+      if (entry === null) return false;
+      this.#append(entry);
+      if (entry.Index === limit.index) this.#commitIfPresent(limit);
+    } else if (type === RecordType.state) {
+      const state = parseHardState(data);
+      if (state === null) return false;
+      this.#commit(state.commit);
+    } else if (type === RecordType.snapshot) {
+      const snapshot = parseSnapshotRecord(data);
+      if (snapshot === null) return false;
+      // A snapshot that does not match the log came from the leader and replaces the log.
+      if (snapshot.index >= this.#nextIndex && !this.#commitIfPresent(snapshot)) {
+        this.#hasGap = true;
+      }
+    }
+    return true;
+  }
+
+  #append(entry: raftpb.Entry): void {
+    const position = entry.Index - this.#nextIndex;
+    if (position > this.#pending.length) {
+      this.#hasGap = true;
+    } else if (position < this.#committedCount) {
+      // Raft rewrites a committed entry only with the same contents.
+      this.#pending.length = this.#committedCount;
+    } else {
+      this.#pending.length = position;
+      this.#pending.push(entry);
+    }
+  }
+
+  #commitIfPresent({ index, term }: SnapshotMarker): boolean {
+    const isPresent = !this.#hasGap && this.#pending[index - this.#nextIndex]?.Term === term;
+    if (isPresent) this.#commit(index);
+    return isPresent;
+  }
+
+  #commit(index: number): void {
+    const count = Math.min(this.#pending.length, index - this.#nextIndex + 1);
+    while (this.#committedCount < count) {
+      this.#committedBytes += sizeOf(this.#pending[this.#committedCount++]!);
+    }
+  }
+}
+
+/** Includes an allowance for the entry's other fields, so that empty entries count too. */
+function sizeOf(entry: raftpb.Entry): number {
+  return 16 + (entry.Data?.length ?? 0);
+}
