@@ -55,6 +55,11 @@ test("the operators' manual works from the first start to the way back to Go", {
   assert.match(printed, /etcd_server_has_leader 1\n/);
 });
 
+test("the backup manual's commands restore the data", { skip }, () => {
+  const printed = runPage({ page: "docs/backup.md", before: "ip link set lo up" });
+  assert.match(printed, /greeting\nhello\n$/);
+});
+
 test("the security manual's TLS walkthrough works", {
   skip: skip || skipWithout("openssl"),
 }, () => {
