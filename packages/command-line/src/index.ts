@@ -1,6 +1,6 @@
 /**
- * Code shared by etcdctl and etcdutl: command-line parsing, and formatting of results, help and
- * errors.
+ * Code shared by etcdctl, etcdutl and kvorum: command-line parsing, and formatting of results, help
+ * and errors.
  */
 
 export { formatSize } from "@kvorum/base";
@@ -8,6 +8,7 @@ export type { Command, CommandCall, Run } from "./command.ts";
 export { findCommand, firstPositional, type Lookup, suggestions } from "./command-lookup.ts";
 export { completionAnswer } from "./completion.ts";
 export { completionScripts } from "./completion-scripts.ts";
+export { dispatch, type Tool } from "./dispatch.ts";
 export {
   badArguments,
   badFeature,
@@ -32,6 +33,6 @@ export {
 export { ProcessTerminal, processArguments } from "./process-terminal.ts";
 export { writeProductNote } from "./product-note.ts";
 export { Progress } from "./progress.ts";
-export { type Cell, tableText } from "./table.ts";
+export { type Cell, displayWidth, tableText } from "./table.ts";
 export type { ChildResult, Terminal } from "./terminal.ts";
 export { unsupportedCommand } from "./unsupported-command.ts";

@@ -27,13 +27,18 @@ export class Progress {
   }
 
   at(done: number): void {
+    const share = this.#total <= 0 ? 0 : Math.min(1, done / this.#total);
+    this.show(`${this.#action}: ${Math.floor(share * 100)}%`);
+  }
+
+  /** Shows any short line, for work whose total is unknown. */
+  show(line: string): void {
     if (this.#terminal.isInteractive !== true) return;
     const nowNs = this.#terminal.monotonicNs();
     if (nowNs - this.#shownNs < INTERVAL_NS) return;
     this.#shownNs = nowNs;
     this.#isShown = true;
-    const share = this.#total <= 0 ? 0 : Math.min(1, done / this.#total);
-    this.#terminal.writeError(`${ERASE_LINE}${this.#action}: ${Math.floor(share * 100)}%`);
+    this.#terminal.writeError(`${ERASE_LINE}${line}`);
   }
 
   /** Erases the progress line, so that other output can follow. */

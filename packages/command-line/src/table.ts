@@ -41,7 +41,7 @@ const WIDE =
 const COMBINING = /\p{Mn}/u;
 
 /** Returns the number of terminal columns that `text` occupies. */
-function displayWidth(text: string): number {
+export function displayWidth(text: string): number {
   let width = 0;
   for (const character of text) {
     width += COMBINING.test(character) ? 0 : WIDE.test(character) ? 2 : 1;

@@ -8,6 +8,7 @@ import {
   addressText,
   Client,
   ClientError,
+  type ClientOptions,
   type Credentials,
   cluster,
   DEFAULT_MAX_REQUEST_BYTES,
@@ -68,11 +69,18 @@ export interface SessionOptions {
   readonly usesRawEndpoints?: boolean;
 }
 
-/** @throws CommandError for settings that cannot be used. */
-export async function openSession(
+/** The endpoints, TLS settings and credentials that the flags and environment variables select. */
+export interface Connection {
+  readonly endpoints: readonly string[];
+  readonly tls: ReadTls | null;
+  readonly credentials: Credentials | null;
+}
+
+/** @throws CommandError for invalid settings. */
+export async function readConnection(
   call: CommandCall,
   options: SessionOptions = {},
-): Promise<Session> {
+): Promise<Connection> {
   const { flags, terminal } = call;
   applyEnvironment(call, options.knownVariables);
   if (flags.bool("debug")) showSettings(call);
@@ -85,15 +93,18 @@ export async function openSession(
     token: flags.string("auth-jwt-token"),
     prompt: "Password: ",
   });
+  return { endpoints: discovered?.endpoints ?? flags.list("endpoints"), tls, credentials };
+}
+
+/** @throws CommandError for invalid settings. */
+export async function openSession(
+  call: CommandCall,
+  options: SessionOptions = {},
+): Promise<Session> {
+  const { flags, terminal } = call;
+  const connection = await readConnection(call, options);
   const format = outputFormat(flags.string("write-out"));
-  return new OpenSession({
-    terminal,
-    flags,
-    format,
-    endpoints: discovered?.endpoints ?? flags.list("endpoints"),
-    tls,
-    credentials,
-  });
+  return new OpenSession({ ...connection, terminal, flags, format });
 }
 
 /** Runs the body with a session and closes it whatever happens. */
@@ -198,9 +209,30 @@ export async function reachServer(client: Client, flags: FlagSet): Promise<void>
 }
 
 /** How long it may take to reach a server, and to log in; null: as long as it takes. */
-function dialLimitMs(flags: FlagSet): number | null {
+export function dialLimitMs(flags: FlagSet): number | null {
   const limitMs = flags.durationMs("dial-timeout");
   return limitMs > 0 ? limitMs : null;
+}
+
+/** @throws EndpointError */
+export function clientOptions(
+  { terminal, flags }: Pick<CommandCall, "terminal" | "flags">,
+  { endpoints, tls, credentials }: Connection,
+): ClientOptions {
+  const maxRequestBytes = flags.counter("max-request-bytes");
+  const maxResponseBytes = flags.counter("max-recv-bytes");
+  const isTls = usesTls(endpoints.map(parseEndpoint), tls !== null);
+  return {
+    endpoints,
+    connect: renewingConnector(isTls ? withSystemCas(tls, terminal.env) : null, {
+      dialTimeoutMs: flags.durationMs("dial-timeout"),
+      keepaliveTimeMs: flags.durationMs("keepalive-time"),
+      keepaliveTimeoutMs: flags.durationMs("keepalive-timeout"),
+      maxResponseBytes: maxResponseBytes > 0 ? maxResponseBytes : DEFAULT_MAX_RESPONSE_BYTES,
+    }),
+    credentials,
+    maxRequestBytes: maxRequestBytes > 0 ? maxRequestBytes : DEFAULT_MAX_REQUEST_BYTES,
+  };
 }
 
 /** A client that is logged in. `register` gets it before anything can fail, to close it. */
@@ -214,20 +246,10 @@ export async function openClient(options: {
   register: (client: Client) => void;
 }): Promise<Client> {
   const { terminal, flags, logger } = options;
-  const maxRequestBytes = flags.counter("max-request-bytes");
-  const maxResponseBytes = flags.counter("max-recv-bytes");
   try {
     const isTls = usesTls(options.endpoints.map(parseEndpoint), options.tls !== null);
     const client = new Client({
-      endpoints: options.endpoints,
-      connect: renewingConnector(isTls ? withSystemCas(options.tls, terminal.env) : null, {
-        dialTimeoutMs: flags.durationMs("dial-timeout"),
-        keepaliveTimeMs: flags.durationMs("keepalive-time"),
-        keepaliveTimeoutMs: flags.durationMs("keepalive-timeout"),
-        maxResponseBytes: maxResponseBytes > 0 ? maxResponseBytes : DEFAULT_MAX_RESPONSE_BYTES,
-      }),
-      credentials: options.credentials,
-      maxRequestBytes: maxRequestBytes > 0 ? maxRequestBytes : DEFAULT_MAX_REQUEST_BYTES,
+      ...clientOptions(options, options),
       onFailedAttempt: (failed) =>
         terminal.writeError(
           failedAttemptLine(terminal, { failed, logger, isTls, target: client.endpoints[0]! }),

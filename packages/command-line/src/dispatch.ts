@@ -1,0 +1,74 @@
+/** Resolves a command line against a command table and runs the command. */
+
+import { quoteText } from "@kvorum/base";
+import type { Command } from "./command.ts";
+import { findCommand, firstPositional, suggestions } from "./command-lookup.ts";
+import { CommandError, ExitCode } from "./exit.ts";
+import { FlagError, FlagSet, type FlagSpec } from "./flags.ts";
+import { pathName, usageText } from "./help.ts";
+import { helpFlag } from "./help-flag.ts";
+import type { Terminal } from "./terminal.ts";
+
+export interface Tool {
+  readonly root: Command;
+  /** The flags that every command accepts. */
+  readonly globalFlags: readonly FlagSpec[];
+  readonly help: (path: readonly Command[]) => string;
+  readonly unknownCommandExitCode: number;
+  readonly flagErrorExitCode: number;
+  /** Whether an unknown subcommand of a group is an error. If not, it prints the group's help. */
+  readonly rejectsUnknownSubcommands: boolean;
+}
+
+/** Returns the exit code. Never throws for user errors. */
+export async function dispatch(
+  tool: Tool,
+  words: readonly string[],
+  terminal: Terminal,
+): Promise<number> {
+  const inherited = (path: readonly Command[]) => [
+    ...tool.globalFlags,
+    ...path.flatMap((level) => level.groupFlags ?? []),
+  ];
+  const flagsOf = (path: readonly Command[]) => [...inherited(path), helpFlag];
+  const { path, words: rest } = findCommand(tool.root, words, flagsOf);
+  const command = path[path.length - 1]!;
+  if (path.length === 1 || (tool.rejectsUnknownSubcommands && command.load === undefined)) {
+    const at = firstPositional(rest, flagsOf(path));
+    if (at >= 0) {
+      terminal.writeError(unknownCommandText(path, rest[at]!));
+      return tool.unknownCommandExitCode;
+    }
+  }
+  const flags = new FlagSet([...flagsOf(path), ...(command.flags ?? [])]);
+  let args: readonly string[];
+  try {
+    args = command.takesRawWords === true ? rest : flags.parse(rest);
+  } catch (error) {
+    if (!(error instanceof FlagError)) throw error;
+    terminal.writeError(`Error: ${error.message}\n${usageText(path)}\n`);
+    return tool.flagErrorExitCode;
+  }
+  if (flags.bool("help") || command.load === undefined) {
+    terminal.writeOut(tool.help(path));
+    return ExitCode.Success;
+  }
+  const run = await command.load();
+  try {
+    return await run({ path, args, flags, inheritedFlags: inherited(path), terminal });
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    if (error.message !== "") terminal.writeError(`Error: ${error.message}\n`);
+    return error.exitCode;
+  }
+}
+
+function unknownCommandText(path: readonly Command[], name: string): string {
+  const parent = pathName(path);
+  const similar = suggestions(path[path.length - 1]!.subcommands ?? [], name);
+  const block =
+    similar.length === 0
+      ? ""
+      : `\n\nDid you mean this?\n${similar.map((candidate) => `\t${candidate}\n`).join("")}`;
+  return `Error: unknown command ${quoteText(name)} for "${parent}"${block}\nRun '${parent} --help' for usage.\n`;
+}
