@@ -27,15 +27,16 @@ exports.commands = commands;
 /** Commands that are available only as `kvorum COMMAND`. */
 exports.tools = ["test-server"];
 
-exports.launch = (command) => {
+/** @param name - the name in error messages, if it differs from that of the package */
+exports.launch = (command, name = command) => {
   const bundle = join(root, "dist", `${command}.cjs`);
   const stale = isStale(bundle);
   const main = stale ? join(root, "packages", command, "dist", "main.js") : bundle;
   if (!existsSync(main)) {
-    console.error(`${command}: not built yet; run 'npm run build' in ${root}`);
+    console.error(`${name}: not built yet; run 'npm run build' in ${root}`);
     process.exit(1);
   }
-  explainUnavailableAddons(command);
+  explainUnavailableAddons(name);
   if (stale) import(pathToFileURL(main).href);
   else require(bundle);
 };

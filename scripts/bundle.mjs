@@ -34,7 +34,7 @@ const header = `(function (exports, require, module, __filename, __dirname) { //
 ${BUNDLE_URL}
 ${readScript("bundle-source-map.cjs")}`;
 const launcher = createRequire(import.meta.url)("../bin/launch.cjs");
-const commands = [...launcher.commands, ...launcher.tools];
+const commands = [...launcher.commands, ...launcher.tools, "cli"];
 /**
  * Rarely used modules that are loaded with `import()`. In the command's bundle they would slow every
  * startup, and esbuild would turn the constants that they share with it into variables. Each has a

@@ -102,6 +102,13 @@ const layers = {
     pure: false,
     imports: ["base", "proto", "http2", "client", "storage", "store", "command-line"],
   },
+  cli: {
+    pure: false,
+    imports: [
+      ...["base", "net", "proto", "http2", "client", "library", "telemetry", "storage", "store"],
+      ...["command-line", "etcdctl", "etcdutl", "extensions"],
+    ],
+  },
   testkit: { pure: false, imports: ["base", "net", "proto", "http2", "client", "storage"] },
   bench: { pure: false, imports: ["base", "proto", "http2", "client", "testkit"] },
   sim: {

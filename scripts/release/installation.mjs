@@ -17,7 +17,9 @@ import { join } from "node:path";
 import { output, root } from "../setup.mjs";
 import { fetchNode, writeExecutable } from "./single-executable.mjs";
 
-export const { commands } = createRequire(import.meta.url)("../../bin/launch.cjs");
+const launcher = createRequire(import.meta.url)("../../bin/launch.cjs");
+/** The names of the executable. */
+export const commands = [...launcher.commands, "kvorum"];
 
 /** Maps Node's architecture names to those of etcd's releases. */
 export const architectures = { x64: "amd64", arm64: "arm64" };

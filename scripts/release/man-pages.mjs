@@ -18,8 +18,10 @@ const { globalFlags: etcdctlFlags } = await compiled("etcdctl/dist/global-flags.
 const { variableName } = await compiled("etcdctl/dist/environment.js");
 const { root: etcdutl } = await compiled("etcdutl/dist/command-table.js");
 const { globalFlags: etcdutlFlags } = await compiled("etcdutl/dist/global-flags.js");
+const { root: kvorum } = await compiled("cli/dist/command-table.js");
+const { globalFlags: kvorumFlags } = await compiled("cli/dist/framework/flags.js");
 
-const pages = { etcd: etcdPage, etcdctl: etcdctlPage, etcdutl: etcdutlPage };
+const pages = { etcd: etcdPage, etcdctl: etcdctlPage, etcdutl: etcdutlPage, kvorum: kvorumPage };
 const folder = process.argv[2];
 for (const [name, write] of Object.entries(pages)) {
   writeFileSync(join(folder, `${name}.1`), write());
@@ -87,6 +89,19 @@ function etcdutlPage() {
   ]);
 }
 
+function kvorumPage() {
+  return page("kvorum", kvorum.summary, [
+    section("SYNOPSIS"),
+    ...synopsis(["kvorum <command> [flags]"]),
+    section("COMMANDS"),
+    ...commands(kvorum, "kvorum"),
+    section("GLOBAL FLAGS"),
+    "These are the flags and environment variables of etcdctl. A flag takes precedence.",
+    ...kvorumFlags.flatMap((flag) => flagEntry(flag, ` [${variableName(flag)}]`)),
+    ...seeAlso("etcd", "etcdctl", "etcdutl"),
+  ]);
+}
+
 function page(name, summary, lines) {
   const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const date = new Date(Number(releaseTime()) * 1000).toISOString().slice(0, 10);
@@ -101,7 +116,11 @@ function commands(command, name) {
     .sort((a, b) => (a.name < b.name ? -1 : 1))
     .flatMap((sub) => {
       const path = `${name} ${sub.name}`;
-      if (sub.subcommands !== undefined) return commands(sub, path);
+      if (sub.subcommands !== undefined) {
+        const shared = (sub.groupFlags ?? []).flatMap((flag) => flagEntry(flag));
+        const heading = shared.length === 0 ? [] : [`.SS ${roff(path)}`, roff(sub.summary)];
+        return [...heading, ...shared, ...commands(sub, path)];
+      }
       const usage = sub.positionals === undefined ? path : `${path} ${sub.positionals}`;
       const flags = [...(sub.flags ?? [])].sort((a, b) => (a.name < b.name ? -1 : 1));
       return [`.SS ${roff(usage)}`, roff(sub.summary), ...flags.flatMap((f) => flagEntry(f))];

@@ -32,7 +32,7 @@ export function fetchNode(arch, work) {
   return folder;
 }
 
-/** The V8 flags of bin/etcd. They apply to all three commands, which share the executable. */
+/** The V8 flags of bin/etcd. They apply to all commands, which share the executable. */
 function nodeFlags() {
   const flags = /exec node (.*) "\$0"/.exec(readFileSync(join(root, "bin/etcd"), "utf8"))?.[1];
   if (flags === undefined) throw new Error("bin/etcd: no `exec node FLAGS` line");

@@ -1,5 +1,5 @@
-// The entry point of the single executable. `etcd`, `etcdctl` and `etcdutl` are hard links to one file,
-// which selects the command by its name, locates the npm package and runs the package's launcher.
+// The entry point of the single executable. `etcd`, `etcdctl`, `etcdutl` and `kvorum` are hard links to one
+// file, which selects the command by its name, locates the npm package and runs the package's launcher.
 
 const { existsSync, readdirSync, readFileSync } = require("node:fs");
 const Module = require("node:module");

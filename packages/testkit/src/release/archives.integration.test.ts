@@ -27,6 +27,7 @@ until etcdctl put greeting hello 2> $out/errors; do
 done
 etcdctl get greeting
 etcdutl version
+kvorum --help | grep -q COMMANDS:
 kill $! && wait $!
 id -u
 `;
@@ -81,9 +82,9 @@ test("each command of the archive works after it is moved alone", { skip }, () =
   const folder = unpack(archive, "moved");
   const script = `
 mount -t tmpfs none "$1" && mount -t tmpfs -o noexec none /var/tmp && cd "$2"
-for name in etcd etcdctl etcdutl; do mkdir $name && mv kvorum-*/$name $name/; done
+for name in etcd etcdctl etcdutl kvorum; do mkdir $name && mv kvorum-*/$name $name/; done
 rm -r kvorum-* && mkdir data && chown ${NOBODY} data && cd data
-export PATH=$2/etcd:$2/etcdctl:$2/etcdutl:/usr/bin:/bin TMPDIR=$PWD
+export PATH=$2/etcd:$2/etcdctl:$2/etcdutl:$2/kvorum:/usr/bin:/bin TMPDIR=$PWD
 exec setpriv --reuid ${NOBODY} --regid ${NOBODY} --clear-groups sh -c "$3"`;
   assert.match(runApart(script, repositoryRoot, folder, SESSION), PRINTED);
 });

@@ -173,6 +173,8 @@ test("npm install -g brings the commands and their manual pages", () => {
     const page = readFileSync(join(prefix, "share/man/man1", `${name}.1`), "utf8");
     assert.match(page, new RegExp(`^\\.TH ${name.toUpperCase()} 1 `));
   }
+  assert.match(run(join(prefix, "bin/kvorum"), ["--help"], "/"), /COMMANDS:/);
+  assert.match(readFileSync(join(prefix, "share/man/man1/kvorum.1"), "utf8"), /^\.TH KVORUM 1 /);
 });
 
 test("the test server works in node:test, vitest and jest", () => {

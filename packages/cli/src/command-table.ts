@@ -1,0 +1,27 @@
+/** The subcommands of `kvorum`. Each `command.ts` is loaded at startup and imports no implementation. */
+
+import { badArguments, type Command } from "@kvorum/command-line";
+
+const commands: readonly Command[] = [
+  launched("etcd", "Runs a member"),
+  launched("etcdctl", "Sends requests to a cluster"),
+  launched("etcdutl", "Works on data directories and snapshots offline"),
+  launched("test-server", "Runs members in memory, for tests"),
+  launched("version", "Prints the release and commit"),
+];
+
+export const root: Command = {
+  name: "kvorum",
+  summary: "runs, inspects and maintains etcd clusters",
+  subcommands: commands,
+};
+
+/** Lists a command that bin/kvorum starts itself if the first argument is its exact name. */
+function launched(name: string, summary: string): Command {
+  return {
+    name,
+    summary,
+    takesRawWords: true,
+    load: async () => () => Promise.reject(badArguments(`run it as 'kvorum ${name} [arguments]'`)),
+  };
+}

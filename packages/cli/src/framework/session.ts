@@ -1,0 +1,165 @@
+/** The environment of one command: its clients, output, progress line and interruption. */
+
+import { Client } from "@kvorum/client";
+import {
+  badArguments,
+  type CommandCall,
+  CommandError,
+  callFailed,
+  ExitCode,
+  type FlagSet,
+  Progress,
+  pathName,
+  type Run,
+  type Terminal,
+} from "@kvorum/command-line";
+import {
+  type Connection,
+  clientOptions,
+  dialLimitMs,
+  reachServer,
+  readConnection,
+} from "@kvorum/etcdctl/session";
+import { Etcd } from "@kvorum/library";
+import { FORMATS, type Format } from "./flags.ts";
+import { type Block, blocksText, jsonText, printable } from "./output.ts";
+
+export interface SessionOptions {
+  /** The minimum and maximum number of positional arguments. Default: none are allowed. */
+  readonly positionals?: readonly [min: number, max: number];
+  /**
+   * Keeps the clients open after SIGINT or SIGTERM, so that the command can clean up when `signal`
+   * is aborted. By default they are closed, which cancels all calls.
+   */
+  readonly handlesInterrupt?: boolean;
+}
+
+/**
+ * Returns the `run` function of a command. The body returns an exit code, or nothing for success.
+ * A CommandError or a failed call is printed as `Error: ...`; any other exception is a bug.
+ */
+export function defineRun(
+  body: (session: Session) => Promise<number | undefined> | Promise<void>,
+  options: SessionOptions = {},
+): Run {
+  return async (call) => {
+    checkPositionals(call, options.positionals ?? [0, 0]);
+    const interruption = new AbortController();
+    const session = new Session(call, interruption.signal);
+    const release = call.terminal.onInterrupt(() => {
+      // A second signal terminates the process.
+      release();
+      interruption.abort();
+      if (options.handlesInterrupt !== true) session.close();
+    });
+    try {
+      return (await body(session)) ?? ExitCode.Success;
+    } catch (error) {
+      if (interruption.signal.aborted && isCancellation(error)) {
+        throw new CommandError(ExitCode.Interrupted, "interrupted");
+      }
+      const { exitCode, message } = callFailed(error);
+      throw new CommandError(exitCode, message.split("\n").map(printable).join("\n"), error);
+    } finally {
+      release();
+      session.close();
+    }
+  };
+}
+
+function isCancellation(error: unknown): boolean {
+  const cause = error instanceof CommandError ? error.cause : error;
+  return cause instanceof Error && (cause.name === "AbortError" || cause.name === "ClientError");
+}
+
+function checkPositionals({ args, path }: CommandCall, [min, max]: readonly [number, number]) {
+  if (args.length >= min && args.length <= max) return;
+  const problem =
+    args.length < min ? "missing argument" : `unexpected argument "${printable(args[max]!)}"`;
+  const usage = [pathName(path), path[path.length - 1]!.positionals ?? [], "[flags]"].flat();
+  throw badArguments(`${problem}\nUsage: ${usage.join(" ")}`);
+}
+
+export class Session {
+  readonly args: readonly string[];
+  readonly flags: FlagSet;
+  readonly terminal: Terminal;
+  readonly format: Format;
+  /** Aborted by the first SIGINT or SIGTERM. */
+  readonly signal: AbortSignal;
+  /** A progress line on stderr, if that is a terminal. It is erased before any output. */
+  readonly progress: Progress;
+  readonly #call: CommandCall;
+  readonly #clients: Client[] = [];
+  #connection: Promise<Connection> | undefined;
+
+  constructor(call: CommandCall, signal: AbortSignal) {
+    this.args = call.args;
+    this.flags = call.flags;
+    this.terminal = call.terminal;
+    this.format = outputFormat(call);
+    this.signal = signal;
+    this.progress = new Progress(call.terminal);
+    this.#call = call;
+  }
+
+  /** Applies the ETCDCTL_* variables, reads the TLS files and prompts for a password, once. */
+  connection(): Promise<Connection> {
+    this.#connection ??= readConnection(this.#call, { knownVariables: ["ETCDCTL_HEX"] });
+    return this.#connection;
+  }
+
+  /**
+   * Returns a client that is connected and authenticated. Its calls time out after
+   * `--command-timeout`. The session closes it.
+   *
+   * @throws CommandError if no endpoint can be reached within `--dial-timeout`.
+   */
+  async etcd(overrides: Partial<Connection> = {}): Promise<Etcd> {
+    const etcd = await this.lazyEtcd(overrides);
+    await reachServer(etcd.client, this.flags);
+    await etcd.client.logIn({ timeoutMs: dialLimitMs(this.flags) });
+    return etcd;
+  }
+
+  /** Like `etcd()`, but connects on the first call, for commands that outlast an unavailable cluster. */
+  async lazyEtcd(overrides: Partial<Connection> = {}): Promise<Etcd> {
+    const connection = { ...(await this.connection()), ...overrides };
+    const timeoutMs = this.flags.durationMs("command-timeout");
+    const client = new Client({
+      ...clientOptions(this.#call, connection),
+      callTimeoutMs: timeoutMs > 0 ? timeoutMs : null,
+      probesLiveness: true,
+    });
+    this.#clients.push(client);
+    return new Etcd(client);
+  }
+
+  /** Prints `json` for `-w json`, and otherwise the lines and tables. User text is escaped. */
+  print(json: unknown, blocks: readonly Block[]): void {
+    this.progress.end();
+    this.terminal.writeOut(
+      this.format === "json" ? jsonText(json) : blocksText(blocks, this.format === "table"),
+    );
+  }
+
+  /** Prints one escaped line to stderr, in any format. */
+  note(line: string): void {
+    this.progress.end();
+    this.terminal.writeError(`${printable(line)}\n`);
+  }
+
+  close(): void {
+    this.progress.end();
+    for (const client of this.#clients.splice(0)) client.close();
+  }
+}
+
+/** The variable may name a format that only etcdctl has; it is then ignored. */
+function outputFormat({ flags, terminal }: CommandCall): Format {
+  const isExplicit = flags.isChanged("write-out");
+  const name = isExplicit ? flags.string("write-out") : terminal.env["ETCDCTL_WRITE_OUT"];
+  const format = FORMATS.find((candidate) => candidate === name);
+  if (format !== undefined || !isExplicit) return format ?? "simple";
+  throw badArguments(`--write-out must be one of ${FORMATS.join(", ")}`);
+}

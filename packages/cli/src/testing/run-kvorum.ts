@@ -1,0 +1,19 @@
+/** Runs a `kvorum` command line inside the test's process. */
+
+import type { Command } from "@kvorum/command-line";
+import { ScriptedTerminal } from "@kvorum/etcdctl/testing";
+import { run } from "../run.ts";
+
+export interface RunOptions {
+  readonly env?: Readonly<Record<string, string>>;
+  readonly input?: string;
+  /** For a test that calls `interrupt()` or reads the output while the command runs. */
+  readonly terminal?: ScriptedTerminal;
+  readonly table?: Command;
+}
+
+export async function runKvorum(words: readonly string[], options: RunOptions = {}) {
+  const terminal = options.terminal ?? new ScriptedTerminal(options);
+  const exit = await run(words, terminal, options.table);
+  return { exit, stdout: terminal.stdout, stderr: terminal.stderr };
+}
