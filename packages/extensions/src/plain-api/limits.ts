@@ -49,3 +49,14 @@ export const AUTH_CHANGE_ATTEMPTS = 3;
 export const DEFAULT_LOCK_TTL_MS = 30_000;
 /** Delay before a waiting lock request retries a read that failed during an election. */
 export const LOCK_RETRY_DELAY_MS = 100;
+
+/** Requests that are waiting for other members. Further requests wait, which bounds the connections. */
+export const MAX_CONCURRENT_REMOTE_REQUESTS = 8;
+/** The timeout for connecting to another member's client URL, and for its status. */
+export const REMOTE_STATUS_TIMEOUT_MS = 2000;
+/** Items in a page of lease details or lock queues. Each lease costs a request to the leader. */
+export const MAX_LEASE_PAGE_ITEMS = 100;
+/** Keys that are listed for each lease, and waiters for each queue, in such a page. */
+export const MAX_SAMPLE_ITEMS = 20;
+/** Longer values of waiters are omitted from such a page. */
+export const MAX_SAMPLE_VALUE_BYTES = 1024;

@@ -37,6 +37,7 @@ const kinds = {
   TooStale: [503, "Member is out of contact with the leader", "Retry on another member, or raise maxStale."],
   Stopped: [503, "Member is shutting down", "Retry on another member."],
   Unavailable: [503, "Request cannot be served now", "Retry after the delay in Retry-After, or on another member."],
+  MemberUnreachable: [502, "Other member is unreachable", "This member must reach the other one at its advertised client URLs, and trust its certificate. Otherwise, send the request to that member directly."],
   NoSpace: [507, "Database quota is exceeded", "Delete keys, compact, defragment, and then disarm the NOSPACE alarm."],
 } as const satisfies { readonly [code: string]: Kind };
 

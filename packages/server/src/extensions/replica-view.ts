@@ -85,6 +85,10 @@ export class ReplicaView {
     read: (key, revision) => this.#browse((keys) => keys.read(key, revision)),
     changeBefore: (key, revision) => this.#browse((keys) => keys.changeBefore(key, revision)),
   };
+  /** Keys are latin1 strings. Check the caller's permission before you return one. */
+  get leases(): Pick<GrpcMember["store"]["lessor"], "attachedKeys" | "keysCount" | "listInSteps"> {
+    return this.#member.store.lessor;
+  }
   get isAuthEnabled(): boolean {
     return this.#member.store.auth.isEnabled;
   }
@@ -109,6 +113,10 @@ export class ReplicaView {
 
   status(): MemberStatus {
     return this.#member.status();
+  }
+
+  alarms(): readonly etcdserverpb.AlarmMember[] {
+    return this.#member.store.alarms.list(0);
   }
 
   members(): readonly etcdserverpb.Member[] {

@@ -4,6 +4,7 @@
  * docs/spec/peer-protocol.md 8.8.
  */
 
+import { KVORUM_VERSION } from "@kvorum/base";
 import { PeerRequestError, type PeerRequests } from "@kvorum/peer";
 import type { etcdserverpb } from "@kvorum/proto";
 import type { GrpcMember } from "../member/grpc-member.ts";
@@ -12,6 +13,9 @@ import { MAX_STATUS_SECTION_BYTES, STATUS_TIMEOUT_MS } from "./limits.ts";
 export interface PublishedStatus {
   /** The member's ID in hexadecimal, as `etcdctl member list` prints it. */
   readonly id: string;
+  /** The etcd version that the member reports to clients. */
+  readonly version: string;
+  readonly kvorumVersion: string;
   /** The leader's ID in hexadecimal, or "0" while no leader is known. */
   readonly leaderId: string;
   /** Time since the last contact with a leader. */
@@ -46,6 +50,8 @@ interface Section {
 
 const FIELD_TYPES: Readonly<Record<keyof PublishedStatus, string>> = {
   id: "string",
+  version: "string",
+  kvorumVersion: "string",
   leaderId: "string",
   leaderSilenceMs: "number",
   isServing: "boolean",
@@ -73,6 +79,8 @@ export class StatusExchange {
     const { store } = member;
     return {
       id: member.id.toString(16),
+      version: member.versions.server,
+      kvorumVersion: KVORUM_VERSION,
       leaderId: leaderId.toString(16),
       // JSON cannot represent Infinity.
       leaderSilenceMs: Math.min(member.replica.leadership.leaderSilenceMs, Number.MAX_SAFE_INTEGER),

@@ -203,6 +203,12 @@ export class Lessor implements LeaseCommands {
     return typeof keys === "string" ? [keys] : [...keys].sort();
   }
 
+  /** The lease's keys in unspecified order, without a copy. Empty if the lease does not exist. */
+  attachedKeys(id: bigint): Iterable<string> {
+    const keys = this.#keys[this.#table.find(id)];
+    return typeof keys === "string" ? [keys] : (keys ?? NO_KEYS);
+  }
+
   /** Whether all of the lease's keys, if any, are within `ranges`, which must be immutable. */
   areKeysIn(id: bigint, ranges: KeyRanges): boolean {
     const keys = this.#keys[this.#table.find(id)];

@@ -5,10 +5,25 @@
 
 import { assert } from "@kvorum/base";
 import { ExpositionWriter, type MetricFamily } from "./exposition.ts";
+import type { Counter, Gauge, Histogram } from "./instruments.ts";
 
 /** The Content-Type of the metrics page. */
 export const EXPOSITION_CONTENT_TYPE =
   "text/plain; version=0.0.4; charset=utf-8; escaping=underscores";
+
+export interface Series {
+  /** Rendered as on the metrics page; empty for no labels. */
+  readonly labels: string;
+  readonly instrument: Counter | Gauge | Histogram;
+}
+
+class SeriesCollector extends ExpositionWriter {
+  readonly series: Series[] = [];
+
+  override instrument(_name: string, labels: string, instrument: Series["instrument"]): void {
+    this.series.push({ labels, instrument });
+  }
+}
 
 export class MetricsRegistry {
   readonly #families = new Map<string, MetricFamily>();
@@ -29,6 +44,13 @@ export class MetricsRegistry {
   /** Returns the families sorted by name. */
   families(): readonly MetricFamily[] {
     return [...this.#families.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  }
+
+  /** Returns the instruments of one family, without running the `onScrape` callbacks. */
+  series(name: string): readonly Series[] {
+    const collector = new SeriesCollector();
+    this.#families.get(name)?.writeSeries(collector);
+    return collector.series;
   }
 
   /** Renders all metrics in the Prometheus text format. */

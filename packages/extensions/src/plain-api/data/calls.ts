@@ -7,7 +7,10 @@ import { isLocalCallError } from "../../local-client/local-channel.ts";
 import { AUTH_CHANGE_ATTEMPTS, MAX_CALL_RESPONSE_BYTES } from "../limits.ts";
 import { isProblem, Problem, problemOfCall } from "../problems.ts";
 
-export type Caller = Pick<LocalCaller, "address" | "identity" | "metadata">;
+export interface Caller extends Pick<LocalCaller, "address" | "identity" | "metadata"> {
+  /** From Basic credentials. It is exchanged for a token if a request must go to another member. */
+  readonly password?: string;
+}
 
 export interface CallOptions {
   /** Lets a serializable read succeed without a leader. Other calls then fail immediately. */
@@ -21,6 +24,7 @@ export class Calls {
   revision = 0;
   readonly #open = new Set<LocalStream>();
   #canceled: Problem | null = null;
+  #abort: AbortController | null = null;
 
   constructor(host: ExtensionHost, caller: Caller) {
     this.host = host;
@@ -88,7 +92,15 @@ export class Calls {
   /** Makes the calls in progress, and all later ones, fail with `reason`. */
   cancel(reason: Problem): void {
     this.#canceled ??= reason;
+    this.#abort?.abort();
     for (const stream of this.#open) stream.cancel("canceled");
+  }
+
+  /** Aborted by `cancel`. */
+  get signal(): AbortSignal {
+    this.#abort ??= new AbortController();
+    if (this.#canceled !== null) this.#abort.abort();
+    return this.#abort.signal;
   }
 
   throwIfCanceled(): void {

@@ -24,7 +24,7 @@ export async function identify(host: ExtensionHost, exchange: HttpExchange): Pro
     case "bearer":
       return { address, metadata: [...metadata, ["token", value]] };
     case "basic":
-      return { address, metadata, identity: await verifyBasic(host, exchange, value) };
+      return { address, metadata, ...(await verifyBasic(host, exchange, value)) };
     default:
       throw new Problem(
         "UserEmpty",
@@ -43,5 +43,5 @@ async function verifyBasic(host: ExtensionHost, exchange: HttpExchange, encoded:
   });
   const error = await host.replica.verifyPassword(user, password, interest);
   if (error !== null) throw new Problem(error.code, error.message);
-  return { user };
+  return { identity: { user }, password };
 }

@@ -4,21 +4,23 @@ import type { Timers } from "@kvorum/base";
 import { type HttpExchange, IncompleteRequests, OutputStall } from "@kvorum/server/extension";
 import {
   MAX_CONCURRENT_PAGES,
+  MAX_CONCURRENT_REMOTE_REQUESTS,
   MAX_UNSENT_BYTES,
   OUTPUT_STALL_MS,
   TRACKED_RESPONSE_BYTES,
 } from "../limits.ts";
+import { Slots } from "./slots.ts";
 
 /** How often the reservations of responses that have been read are released. */
 const SWEEP_INTERVAL_MS = 1000;
 
-/** The memory that all responses share. */
+/** The memory and the connections that all requests share. */
 export class OutputBudget {
   readonly timers: Timers;
+  readonly remoteRequests = new Slots(MAX_CONCURRENT_REMOTE_REQUESTS);
   readonly #unsent = new IncompleteRequests(MAX_UNSENT_BYTES);
   readonly #holders = new Set<ResponseOutput>();
-  readonly #waitingForPage: (() => void)[] = [];
-  #buildingCount = 0;
+  readonly #pages = new Slots(MAX_CONCURRENT_PAGES);
   #isSweepArmed = false;
 
   constructor(timers: Timers) {
@@ -26,16 +28,8 @@ export class OutputBudget {
   }
 
   /** Runs `build` when fewer than MAX_CONCURRENT_PAGES other pages are being built. */
-  async withPageSlot<Result>(build: () => Promise<Result>): Promise<Result> {
-    if (this.#buildingCount < MAX_CONCURRENT_PAGES) this.#buildingCount++;
-    else await new Promise<void>((resolve) => this.#waitingForPage.push(resolve));
-    try {
-      return await build();
-    } finally {
-      const next = this.#waitingForPage.shift();
-      if (next === undefined) this.#buildingCount--;
-      else next();
-    }
+  withPageSlot<Result>(build: () => Promise<Result>): Promise<Result> {
+    return this.#pages.run(build);
   }
 
   /** Reserves `bytes` until the client has read them. This may disconnect it or another client. */

@@ -107,6 +107,12 @@ export function leaseId(description: string): Parameter<bigint> {
   );
 }
 
+export function memberId(description: string): Parameter<bigint> {
+  return scalar(description, "a member ID in hexadecimal", LEASE_ID_SCHEMA, (text) =>
+    /^[0-9a-f]{1,16}$/i.test(text) ? BigInt(`0x${text}`) : undefined,
+  );
+}
+
 export function leaseIdOrKeep(description: string): Parameter<bigint | "keep"> {
   const schema = { anyOf: [LEASE_ID_SCHEMA, { const: "keep" }] };
   return scalar(description, "a lease ID in hexadecimal, or keep", schema, (text) =>

@@ -1,14 +1,20 @@
 /** /rpc and /snapshot: members, users and maintenance, under this API's rules for callers and browsers. */
 
+import type { Method } from "@kvorum/client";
 import * as pb from "@kvorum/proto/etcdserverpb";
 import { gatewayMethods, jsonToProto, protoToJson } from "@kvorum/server/extension";
+import { requireRoot } from "../data/read-view.ts";
+import { callMember } from "../data/remote-member.ts";
 import { parseJsonBody } from "../http/json-body.ts";
+import * as parameter from "../http/parameters.ts";
 import { jsonReply, jsonResponse, route } from "../http/route.ts";
 import { badRequest, Problem } from "../problems.ts";
 
 /** The paths of the JSON gateway, below /v3/, that this API offers. */
 const OFFERED = /^(cluster\/|auth\/|maintenance\/(?!snapshot$)|kv\/compaction$)/;
 const READS = /\/(list|get|status|hash|hashkv|authenticate)$/;
+/** These methods help to diagnose and repair a cluster that has lost its quorum. */
+const WITHOUT_LEADER = /^(maintenance\/(status|defragment)|cluster\/member\/list)$/;
 
 export const rpc = route({
   id: "callRpc",
@@ -16,11 +22,15 @@ export const rpc = route({
   path: "/rpc/{method+}",
   summary:
     "Call a cluster, auth or maintenance method, or kv/compaction, with the path and JSON of the v3 gateway",
-  query: {},
+  query: {
+    member: parameter.memberId(
+      "Run a maintenance method on this member instead. Needs the root role.",
+    ),
+  },
   body: { type: "object" },
   responses: { 200: jsonResponse("The response in the gateway's JSON", { type: "object" }) },
   isAllowedReadOnly: true,
-  async handle({ target, body, calls, isReadOnly }) {
+  async handle({ target, query, body, calls, output, isReadOnly }) {
     const name = target.toString("latin1");
     const method = OFFERED.test(name) ? gatewayMethods.get(`/v3/${name}`) : undefined;
     if (method === undefined)
@@ -39,18 +49,22 @@ export const rpc = route({
       (name === "maintenance/alarm" &&
         pb.decodeAlarmRequest(request).action === pb.AlarmAction.GET);
     if (isReadOnly && !isRead) throw new Problem("ReadOnly");
-    const json = await calls.call(
-      {
-        path: method.path,
-        kind: isRead ? "read" : "write",
-        encode: () => request,
-        decode: (response) => protoToJson(method.response, response),
-      },
-      {},
-      // These two help to diagnose a cluster that has lost its quorum.
-      { isStale: name === "maintenance/status" || name === "cluster/member/list" },
-    );
-    return jsonReply(200, json);
+    const call: Method<object, string> = {
+      path: method.path,
+      kind: isRead ? "read" : "write",
+      encode: () => request,
+      decode: (response) => protoToJson(method.response, response),
+    };
+    if (query.member !== undefined && query.member !== calls.host.replica.id) {
+      if (!name.startsWith("maintenance/")) throw badRequest("member needs a maintenance method");
+      await requireRoot(calls);
+      const member = calls.host.replica.members().find(({ ID }) => ID === query.member);
+      if (member === undefined) throw new Problem("MemberNotFound");
+      const forward = () => callMember(calls, member, call);
+      return jsonReply(200, await output.budget.remoteRequests.run(forward));
+    }
+    const isStale = WITHOUT_LEADER.test(name);
+    return jsonReply(200, await calls.call(call, {}, { isStale }));
   },
 });
 

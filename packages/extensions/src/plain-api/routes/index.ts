@@ -1,10 +1,12 @@
 /** The route table of the plain API. Version 1 only gains routes and fields. */
 
 import type { ExtensionHost } from "@kvorum/server/extension";
+import { accessOf } from "../data/read-view.ts";
 import { featuresOf } from "../feature.ts";
 import { jsonReply, jsonResponse, type Route, route } from "../http/route.ts";
 import { findProblemType, Problem } from "../problems.ts";
 import * as administration from "./administration.ts";
+import { getCluster } from "./cluster.ts";
 import { getHistory } from "./history.ts";
 import * as keys from "./keys.ts";
 import * as leases from "./leases.ts";
@@ -13,6 +15,7 @@ import { openApiDocument } from "./openapi.ts";
 import * as range from "./range.ts";
 import * as schema from "./schemas.ts";
 import * as session from "./session.ts";
+import { getStats } from "./stats.ts";
 import { transaction } from "./transaction.ts";
 import * as watch from "./watch.ts";
 
@@ -55,14 +58,28 @@ export const builtInRoutes: readonly Route[] = [
   getHistory,
   transaction,
   leases.createLease, leases.listLeases, leases.getLease, leases.renew, leases.revoke,
-  locks.acquire, locks.inspect, locks.release,
+  locks.acquire, locks.inspect, locks.release, locks.listQueues,
   watch.watch, watch.poll,
   session.login, session.me,
+  getCluster, getStats,
   administration.rpc, administration.snapshot,
   openApi, problemType,
 ];
 
 /** Returns the built-in routes, followed by those of the enabled features. */
 export function routesOf(host: ExtensionHost): readonly Route[] {
-  return [...builtInRoutes, ...featuresOf(host).flatMap(({ routes }) => routes)];
+  const added = featuresOf(host).flatMap(({ routes }) => routes);
+  return [...builtInRoutes, ...added.map(withVerifiedCaller)];
+}
+
+/** Only a call verifies a Bearer token, and a feature's route may respond without making one. */
+function withVerifiedCaller(added: Route): Route {
+  if (added.isPublic === true) return added;
+  return {
+    ...added,
+    async handle(request) {
+      await accessOf(request.calls);
+      return await added.handle(request);
+    },
+  };
 }

@@ -1,10 +1,13 @@
 /** /leases: grant, inspect, renew and revoke leases. */
 
 import { lease } from "@kvorum/client";
+import type { Calls } from "../data/calls.ts";
 import { bytesListField, leaseText, parseLeaseId } from "../data/encoding.ts";
+import { findLeases, type LeasePage } from "../data/lease-scan.ts";
 import { grantLease, renewLease } from "../data/leases.ts";
 import * as parameter from "../http/parameters.ts";
 import { jsonReply, jsonResponse, route } from "../http/route.ts";
+import { MAX_LEASE_PAGE_ITEMS, MAX_SAMPLE_ITEMS } from "../limits.ts";
 import { badRequest, Problem } from "../problems.ts";
 import * as schema from "./schemas.ts";
 
@@ -26,20 +29,65 @@ export const createLease = route({
   },
 });
 
+const leaseDetails = schema.object(
+  {
+    lease: schema.lease,
+    ttl: schema.integer,
+    grantedTtl: schema.integer,
+    keyCount: schema.integer,
+  },
+  schema.bytesList("keys"),
+);
+
 export const listLeases = route({
   id: "listLeases",
   method: "GET",
   path: "/leases",
-  summary: "List the IDs of all leases",
-  query: {},
-  responses: {
-    200: jsonResponse("The leases", schema.object({ leases: schema.array(schema.lease) })),
+  summary: "List the IDs of all leases, or one page of leases with their details",
+  query: {
+    details: parameter.boolean(
+      `Return a page with TTLs and up to ${MAX_SAMPLE_ITEMS} keys per lease. Omits leases with keys that the caller may not read.`,
+    ),
+    limit: parameter.integer("The most leases in a page of details.", 1, MAX_LEASE_PAGE_ITEMS),
+    cursor: parameter.leaseId("The `cursor` of the previous page of details."),
   },
-  async handle({ calls }) {
-    const { leases } = await calls.call(lease.leases, {});
-    return jsonReply(200, { leases: leases.map(({ ID }) => leaseText(ID)) });
+  responses: {
+    200: jsonResponse(
+      "The leases. `count` is their number in all pages",
+      schema.object(
+        { leases: schema.array(schema.lease) },
+        { details: schema.array(leaseDetails), count: schema.integer, cursor: schema.lease },
+      ),
+    ),
+  },
+  async handle({ query, calls, output }) {
+    if (query.details !== true && (query.limit ?? query.cursor) !== undefined)
+      throw badRequest("limit and cursor need details=true");
+    const { cursor = 0n, limit = MAX_LEASE_PAGE_ITEMS } = query;
+    if (query.details === true) {
+      const page = await output.budget.withPageSlot(() => findLeases(calls, cursor, limit));
+      return jsonReply(200, await withTimes(calls, page));
+    }
+    return await output.budget.withPageSlot(async () => {
+      const { leases } = await calls.call(lease.leases, {});
+      return jsonReply(200, { leases: leases.map(({ ID }) => leaseText(ID)) });
+    });
   },
 });
+
+/** Only the leader knows the remaining TTLs. */
+async function withTimes(calls: Calls, { leases, count, next }: LeasePage): Promise<object> {
+  const pages = await Promise.all(
+    leases.map(async ({ id, keyCount, keys }) => {
+      const { TTL, grantedTTL } = await calls.call(lease.timeToLive, { ID: id });
+      if (TTL < 0) return [];
+      const times = { lease: leaseText(id), ttl: TTL, grantedTtl: grantedTTL };
+      return [{ ...times, keyCount, ...bytesListField("keys", keys) }];
+    }),
+  );
+  const details = pages.flat();
+  return { leases: details.map((one) => one.lease), details, count, cursor: leaseText(next ?? 0n) };
+}
 
 export const getLease = route({
   id: "getLease",

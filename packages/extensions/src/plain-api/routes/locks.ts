@@ -3,6 +3,7 @@
 import { kv } from "@kvorum/client";
 import { RequestError } from "@kvorum/proto";
 import * as pb from "@kvorum/proto/etcdserverpb";
+import type { KeyValue } from "@kvorum/proto/mvccpb";
 import {
   type AcquiredLock,
   acquireLock,
@@ -13,11 +14,18 @@ import {
 } from "@kvorum/recipes";
 import type { Calls } from "../data/calls.ts";
 import { bytesField, leaseText } from "../data/encoding.ts";
+import { findQueues } from "../data/lease-scan.ts";
 import { discardLease, type GrantedLease, grantLease, renewLease } from "../data/leases.ts";
 import { recipeCalls } from "../data/recipe-calls.ts";
 import * as parameter from "../http/parameters.ts";
 import { jsonReply, jsonResponse, route } from "../http/route.ts";
-import { DEFAULT_LOCK_TTL_MS, MAX_WAIT_MS } from "../limits.ts";
+import {
+  DEFAULT_LOCK_TTL_MS,
+  MAX_LEASE_PAGE_ITEMS,
+  MAX_SAMPLE_ITEMS,
+  MAX_SAMPLE_VALUE_BYTES,
+  MAX_WAIT_MS,
+} from "../limits.ts";
 import { badRequest, Problem } from "../problems.ts";
 import * as schema from "./schemas.ts";
 
@@ -117,7 +125,65 @@ async function waitForLock(
   }
 }
 
-const queued = schema.object(participant, { ...schema.bytes("key"), ...schema.bytes("value") });
+const queued = schema.object(participant, {
+  ...schema.bytes("key"),
+  ...schema.bytes("value"),
+  size: schema.integer,
+});
+
+function participantJson(
+  { key, value, lease, createRevision }: KeyValue,
+  maxValueBytes = Infinity,
+) {
+  return {
+    ...bytesField("key", key),
+    ...(value.length > maxValueBytes ? { size: value.length } : bytesField("value", value)),
+    lease: leaseText(lease),
+    token: createRevision,
+  };
+}
+
+export const listQueues = route({
+  id: "listLockQueues",
+  method: "GET",
+  path: "/lock-queues",
+  summary: "List the locks and elections that the caller may read, in order of their names",
+  query: {
+    limit: parameter.integer("The most queues in a page.", 1, MAX_LEASE_PAGE_ITEMS),
+    cursor: parameter.bytes("The `cursor` of the previous page."),
+  },
+  responses: {
+    200: jsonResponse(
+      `A page, with the first ${MAX_SAMPLE_ITEMS} waiters of each queue`,
+      schema.object({
+        queues: schema.array(
+          schema.object(
+            { holder: queued, waiters: schema.array(queued), waiterCount: schema.integer },
+            schema.bytes("name"),
+          ),
+        ),
+        cursor: schema.nullable(schema.string),
+      }),
+    ),
+  },
+  async handle({ query, calls, output }) {
+    const from = Buffer.from(Buffer.from(query.cursor ?? []).toString(), "base64url");
+    const { queues, next } = await output.budget.withPageSlot(() =>
+      findQueues(calls, from, query.limit ?? MAX_LEASE_PAGE_ITEMS, (entry) =>
+        participantJson(entry, MAX_SAMPLE_VALUE_BYTES),
+      ),
+    );
+    return jsonReply(200, {
+      queues: queues.map(({ name, participants: [holder, ...waiters], count }) => ({
+        ...bytesField("name", name),
+        holder,
+        waiters,
+        waiterCount: count - 1,
+      })),
+      cursor: next?.toString("base64url") ?? null,
+    });
+  },
+});
 
 export const inspect = route({
   id: "getLock",
@@ -140,12 +206,7 @@ export const inspect = route({
     const { kvs } = await calls.call(kv.range, { ...queueRange(name), ...order });
     const [holder = null, ...waiters] = kvs
       .filter((entry) => isWaiter(name, entry))
-      .map(({ key, value, lease, createRevision }) => ({
-        ...bytesField("key", key),
-        ...bytesField("value", value),
-        lease: leaseText(lease),
-        token: createRevision,
-      }));
+      .map((entry) => participantJson(entry));
     return jsonReply(200, { revision: calls.revision, holder, waiters });
   },
 });

@@ -1,0 +1,93 @@
+/**
+ * Calls another member at its client URLs, as the caller. Status, defragmentation and leadership
+ * transfer apply to the member that receives them, and a browser can reach only one member.
+ */
+
+import { readFile } from "node:fs/promises";
+import {
+  auth,
+  CallFailure,
+  type CallMetadata,
+  type Channel,
+  grpcConnector,
+  type Method,
+  maintenance,
+  parseEndpoint,
+  type TlsOptions,
+} from "@kvorum/client";
+import { GrpcStatus } from "@kvorum/proto";
+import type * as pb from "@kvorum/proto/etcdserverpb";
+import type { ServerConfig } from "@kvorum/server/extension";
+import { REMOTE_STATUS_TIMEOUT_MS } from "../limits.ts";
+import { Problem, problemOfCall } from "../problems.ts";
+import type { Calls } from "./calls.ts";
+
+/** @throws Problem */
+export async function statusOfMember(calls: Calls, member: pb.Member): Promise<pb.StatusResponse> {
+  const { channel, status } = await connect(calls, member);
+  channel.close();
+  return status;
+}
+
+/** Sends an empty request unless `method` encodes its own. There is no timeout. @throws Problem */
+export async function callMember<Response>(
+  calls: Calls,
+  member: pb.Member,
+  method: Method<object, Response>,
+): Promise<Response> {
+  const { channel, metadata } = await connect(calls, member);
+  try {
+    const options = { metadata, timeoutMs: null, signal: calls.signal };
+    return method.decode(await channel.unary(method.path, method.encode({}), options));
+  } catch (error) {
+    if (!(error instanceof CallFailure)) throw error;
+    const problem = problemOfCall(error.status, error.message, method.kind);
+    if (problem.code !== "Unavailable" || method.kind === "read" || !error.isSent) throw problem;
+    throw new Problem("Unavailable", error.message, { outcome: "may have happened" });
+  } finally {
+    channel.close();
+  }
+}
+
+/** Tries the URLs in order. The member's ID is checked, because many members advertise `localhost`. */
+async function connect(calls: Calls, member: pb.Member) {
+  calls.throwIfCanceled();
+  const metadata = await credentialsOf(calls);
+  const failures: string[] = [];
+  for (const url of member.clientURLs) {
+    let channel: Channel | null = null;
+    try {
+      const endpoint = parseEndpoint(url);
+      const tls = endpoint.security === "tls" ? await readTls(calls.host.config) : null;
+      channel = await grpcConnector({ tls, dialTimeoutMs: REMOTE_STATUS_TIMEOUT_MS })(endpoint);
+      const { path, encode, decode } = maintenance.status;
+      const options = { metadata, timeoutMs: REMOTE_STATUS_TIMEOUT_MS, signal: calls.signal };
+      const status = decode(await channel.unary(path, encode({}), options));
+      if (status.header?.memberId === member.ID) return { channel, metadata, status };
+      failures.push(`${url}: another member responds at this URL`);
+    } catch (error) {
+      const isDenied = error instanceof CallFailure && error.status === GrpcStatus.PermissionDenied;
+      failures.push(`${url}: ${isDenied ? "permission denied" : (error as Error).message}`);
+    }
+    channel?.close();
+  }
+  throw new Problem("MemberUnreachable", failures.join("; ") || "the member has no client URL yet");
+}
+
+/** A caller's certificate cannot be passed on. The other member then sees this member's certificate. */
+async function credentialsOf(calls: Calls): Promise<CallMetadata> {
+  const { identity, metadata = [], password } = calls.caller;
+  if (password === undefined || typeof identity !== "object") return metadata;
+  const { token } = await calls.call(auth.authenticate, { name: identity.user, password });
+  return [...metadata, ["token", token]];
+}
+
+/** The files are read for each connection, so that they can be rotated. */
+async function readTls({ clientTls }: ServerConfig): Promise<TlsOptions> {
+  const { certFile, clientCertFile, clientKeyFile, keyFile, trustedCaFile } = clientTls;
+  // Without a CA, members request no client certificates.
+  if (trustedCaFile === "") return {};
+  const ca = await readFile(trustedCaFile);
+  const [cert, key] = clientCertFile === "" ? [certFile, keyFile] : [clientCertFile, clientKeyFile];
+  return cert === "" ? { ca } : { ca, cert: await readFile(cert), key: await readFile(key) };
+}

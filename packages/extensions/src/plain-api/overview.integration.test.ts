@@ -1,0 +1,92 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { basic, type PlainClient, startWithApi } from "../testing/plain-client.ts";
+import { enableAuth } from "../testing/test-member.ts";
+
+/** Follows the cursors of a listing, and returns the items in `field` of all pages. */
+async function allPages(api: PlainClient, line: string, field: string, headers = {}) {
+  const items = [];
+  for (let cursor = ""; ; ) {
+    const { json } = await api.send(`${line}${cursor}`, { headers });
+    items.push(...json[field]);
+    if (json.cursor === null) return items;
+    cursor = `&cursor=${json.cursor}`;
+  }
+}
+
+test("the cluster report has the member's status and the alarms", async (t) => {
+  const { api } = await startWithApi(t);
+  const revision = await api.put("a", "x");
+  const { member } = (await api.send("GET /cluster")).json;
+  const memberID = BigInt(`0x${member}`).toString();
+  await api.send("POST /rpc/maintenance/alarm", {
+    body: { action: "ACTIVATE", alarm: "NOSPACE", memberID },
+  });
+  const { leader, members, alarms } = (await api.send("GET /cluster")).json;
+  assert.equal(leader, member);
+  assert.deepEqual(alarms, [{ member, alarm: "NOSPACE" }]);
+  assert.deepEqual([members[0].status.revision, members[0].error], [revision, null]);
+  assert.equal((await api.send(`POST /rpc/maintenance/status?member=${member}`)).status, 200);
+  assert.equal((await api.send("POST /rpc/maintenance/status?member=1")).status, 404);
+  assert.equal((await api.send("POST /rpc/auth/status?member=1")).status, 400);
+});
+
+test("the stats count reads and writes separately", async (t) => {
+  const { api } = await startWithApi(t);
+  const counts = async () => {
+    const { reads, writes, keys } = (await api.send("GET /stats")).json;
+    const total = (parts: number[]) => parts.reduce((sum, part) => sum + part);
+    return [total(reads.counts), total(writes.counts), keys];
+  };
+  const before = await counts();
+  await api.put("a", "x");
+  await api.put("a", "y");
+  for (let i = 0; i < 3; i++) await api.send("GET /keys/a");
+  assert.deepEqual(
+    (await counts()).map((count, i) => count - before[i]),
+    [3, 2, 1],
+  );
+});
+
+test("lease details come in pages, and omit leases with unreadable keys", async (t) => {
+  const { api, etcd } = await startWithApi(t);
+  const ids: string[] = [];
+  for (let i = 0; i < 9; i++) ids.push((await api.send("POST /leases?ttl=600")).json.lease);
+  for (let i = 0; i < 25; i++) await api.put(`alice/${i}?lease=${ids[0]}`, "");
+  await api.put(`alice/shared?lease=${ids[1]}`, "");
+  await api.put(`bob/shared?lease=${ids[1]}`, "");
+  const line = "GET /leases?details=true&limit=2";
+  const details = await allPages(api, line, "details");
+  assert.deepEqual(
+    details.map(({ lease }) => lease),
+    ids,
+  );
+  const { keyCount, keys, grantedTtl, ttl } = details[0];
+  assert.deepEqual([keyCount, keys.length, grantedTtl, ttl > 0], [25, 20, 600, true]);
+  await enableAuth(etcd);
+  const headers = basic("alice", "secret");
+  assert.deepEqual(await allPages(api, line, "leases", headers), ids.toSpliced(1, 1));
+  assert.equal((await api.send(line, { headers })).json.count, 8);
+});
+
+test("lock queues list holders and waiters in order, within the caller's permissions", async (t) => {
+  const { api, etcd } = await startWithApi(t);
+  const names = ["alice/a", "alice/a/b", "alice/b", "bob/a", "bob/b", "bob/c", "bob/d"];
+  for (const name of names.toReversed()) await api.send(`POST /locks/${name}?ttl=600`);
+  const leases: string[] = [];
+  for (let i = 0; i < 2; i++) leases.unshift((await api.send("POST /leases?ttl=600")).json.lease);
+  for (const lease of leases) {
+    await api.put(`alice/b/${lease.replace(/^0+/, "")}?lease=${lease}`, "candidate");
+    await api.put(`alice/not-a-lock/1?lease=${lease}`, "");
+  }
+  const queues = await allPages(api, "GET /lock-queues?limit=2", "queues");
+  assert.deepEqual(
+    queues.map(({ name }) => name),
+    names,
+  );
+  const { holder, waiters } = (await api.send("GET /locks/alice/b")).json;
+  assert.deepEqual(queues[2], { name: "alice/b", holder, waiters, waiterCount: 2 });
+  await enableAuth(etcd);
+  const own = await allPages(api, "GET /lock-queues?limit=2", "queues", basic("alice", "secret"));
+  assert.deepEqual(own, queues.slice(0, 3));
+});

@@ -1,0 +1,141 @@
+/** /cluster: the state of every member, and the alarms. It works without quorum. */
+
+import { cluster } from "@kvorum/client";
+import * as pb from "@kvorum/proto/etcdserverpb";
+import type { MemberReport } from "@kvorum/server/extension";
+import type { Calls } from "../data/calls.ts";
+import { accessOf } from "../data/read-view.ts";
+import { statusOfMember } from "../data/remote-member.ts";
+import { jsonReply, jsonResponse, route } from "../http/route.ts";
+import { isProblem } from "../problems.ts";
+import * as schema from "./schemas.ts";
+
+const { array, boolean, integer, nullable, object, string } = schema;
+
+const statusSchema = object({
+  version: string,
+  kvorumVersion: nullable(string),
+  leader: nullable(string),
+  term: integer,
+  committedIndex: integer,
+  appliedIndex: integer,
+  revision: integer,
+  dbSize: integer,
+  dbSizeInUse: integer,
+  quota: nullable(integer),
+});
+
+const memberSchema = object({
+  id: string,
+  name: string,
+  peerUrls: array(string),
+  clientUrls: array(string),
+  isLearner: boolean,
+  reachable: boolean,
+  status: nullable(statusSchema),
+  error: nullable(string),
+});
+
+const idText = (id: bigint): string | null => (id === 0n ? null : id.toString(16));
+
+export const getCluster = route({
+  id: "getCluster",
+  method: "GET",
+  path: "/cluster",
+  summary: "Report the status of every member, and the alarms",
+  query: {},
+  responses: {
+    200: jsonResponse(
+      "The cluster as `member` sees it. IDs are hexadecimal. A member has either a `status` or an `error`",
+      object({
+        cluster: string,
+        member: string,
+        leader: nullable(string),
+        revision: integer,
+        compactedAt: integer,
+        members: array(memberSchema),
+        alarms: array(object({ member: string, alarm: string })),
+      }),
+    ),
+  },
+  async handle({ calls, output }) {
+    const { replica } = calls.host;
+    await accessOf(calls);
+    // The response shows what MemberList does, so the same checks and interceptors apply.
+    await calls.call(cluster.memberList, {}, { isStale: true });
+    const members = await output.budget.remoteRequests.run(async () => {
+      calls.throwIfCanceled();
+      const reports = await calls.host.clusterStatus();
+      return await Promise.all(reports.map((report) => memberJson(calls, report)));
+    });
+    return jsonReply(200, {
+      cluster: replica.clusterId.toString(16),
+      member: replica.id.toString(16),
+      leader: idText(replica.status().leaderId),
+      revision: replica.revision,
+      compactedAt: Math.max(0, replica.compactRevision),
+      members,
+      alarms: replica.alarms().map(({ memberID, alarm }) => ({
+        member: memberID.toString(16),
+        alarm: Object.entries(pb.AlarmType).find(([, type]) => type === alarm)?.[0] ?? `${alarm}`,
+      })),
+    });
+  },
+});
+
+async function memberJson(calls: Calls, report: MemberReport): Promise<object> {
+  const { ID, name, peerURLs, clientURLs, isLearner } = report.member;
+  return {
+    id: ID.toString(16),
+    name,
+    peerUrls: peerURLs,
+    clientUrls: clientURLs,
+    isLearner,
+    reachable: report.state !== "unreachable",
+    ...(await statusJson(calls, report)),
+  };
+}
+
+/** Go members have no status on the peer port, so they are queried like a client would. */
+async function statusJson(calls: Calls, report: MemberReport): Promise<object> {
+  if (report.state === "unreachable") return { status: null, error: report.error };
+  if (report.state === "reported") {
+    const { status } = report;
+    return {
+      status: {
+        version: status.version,
+        kvorumVersion: status.kvorumVersion,
+        leader: status.leaderId === "0" ? null : status.leaderId,
+        term: status.term,
+        committedIndex: status.committedIndex,
+        appliedIndex: status.appliedIndex,
+        revision: status.revision,
+        dbSize: status.dbSizeBytes,
+        dbSizeInUse: status.dbSizeInUseBytes,
+        quota: status.quotaBytes > 0 ? status.quotaBytes : null,
+      },
+      error: null,
+    };
+  }
+  try {
+    const status = await statusOfMember(calls, report.member);
+    return {
+      status: {
+        version: status.version,
+        kvorumVersion: null,
+        leader: idText(status.leader),
+        term: status.raftTerm,
+        committedIndex: status.raftIndex,
+        appliedIndex: status.raftAppliedIndex,
+        revision: status.header!.revision,
+        dbSize: status.dbSize,
+        dbSizeInUse: status.dbSizeInUse,
+        quota: status.dbSizeQuota > 0 ? status.dbSizeQuota : null,
+      },
+      error: null,
+    };
+  } catch (error) {
+    if (!isProblem(error, "MemberUnreachable", "NoLeader")) throw error;
+    return { status: null, error: error.message };
+  }
+}
