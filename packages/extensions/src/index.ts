@@ -1,6 +1,7 @@
 /** The extensions that ship with Kvorum, in the order in which they start. */
 
 import type { Extension } from "@kvorum/server/extension";
+import { catalog } from "./catalog/extension.ts";
 import { example } from "./example/extension.ts";
 import { plainApi } from "./plain-api/extension.ts";
 import { pprof } from "./pprof/extension.ts";
@@ -11,5 +12,6 @@ export const extensions: readonly Extension[] = [
   tracing,
   pprof,
   plainApi,
+  catalog,
   example,
 ];

@@ -6,6 +6,7 @@ import {
   type Client,
   ClientError,
   ClientRecipeCalls,
+  keepAliveOnce,
   kv,
   lease as leases,
   type Method,
@@ -443,6 +444,21 @@ export class Store<Value = string> {
    */
   async expiringLease(ttlSeconds: number, options: CallOptions): Promise<bigint> {
     return (await this.#call(leases.grant, { TTL: Math.ceil(ttlSeconds) }, options)).ID;
+  }
+
+  /**
+   * Renews any lease once. Returns false if it has expired or was revoked.
+   *
+   * @internal
+   */
+  async renewLease(lease: bigint, options: CallOptions): Promise<boolean> {
+    try {
+      await keepAliveOnce(this.#shared.client, lease, options);
+      return true;
+    } catch (error) {
+      if (error instanceof ClientError && error.code === "LeaseNotFound") return false;
+      throw error;
+    }
   }
 
   // ------------------------------------------------------------------------------------------

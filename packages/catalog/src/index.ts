@@ -1,0 +1,13 @@
+/** The service catalog without I/O: keys, values, the in-memory view and the health state machines. */
+export * from "./model/address.ts";
+export * from "./model/assessment.ts";
+export * from "./model/check.ts";
+export * from "./model/definition.ts";
+export * from "./model/fields.ts";
+export * from "./model/keys.ts";
+export * from "./model/limits.ts";
+export * from "./model/listing.ts";
+export * from "./model/records.ts";
+export * from "./view/catalog-view.ts";
+export * from "./view/instance.ts";
+export type { Services } from "./view/service-table.ts";

@@ -1,0 +1,192 @@
+/** The health checks of a definition. */
+
+import { checkAddress } from "./address.ts";
+import { Fields } from "./fields.ts";
+import {
+  DEFAULT_INTERVAL_MS,
+  DEFAULT_THRESHOLD,
+  DEFAULT_TIMEOUT_MS,
+  MAX_INTERVAL_MS,
+  MAX_THRESHOLD,
+  MAX_TIMEOUT_MS,
+  MIN_INTERVAL_MS,
+} from "./limits.ts";
+
+/** From best to worst. */
+export const HEALTH_STATES = ["passing", "warning", "critical"] as const;
+export type HealthState = (typeof HEALTH_STATES)[number];
+
+interface CheckBase {
+  /** Unique within the instance. Defaults to the type, with a number if the type occurs twice. */
+  readonly id: string;
+  /** A title for people, or empty. */
+  readonly name: string;
+  readonly notes: string;
+  /** The state before the first result. */
+  readonly initialState: HealthState;
+}
+
+export interface ProbeSchedule {
+  readonly intervalMs: number;
+  readonly timeoutMs: number;
+  /** Consecutive failures that make the check critical. */
+  readonly failuresBeforeCritical: number;
+  /** Consecutive successes that a critical check needs to recover. */
+  readonly successesBeforePassing: number;
+}
+
+export interface TlsSettings {
+  readonly tlsSkipVerify: boolean;
+  /** The name that the certificate must have. Empty means the host of the target. */
+  readonly tlsServerName: string;
+}
+
+export interface HttpCheck extends CheckBase, ProbeSchedule, TlsSettings {
+  readonly type: "http";
+  /** As input, a path such as `/health` is relative to the instance's address. */
+  readonly url: string;
+  readonly method: "GET" | "HEAD";
+  readonly headers: Readonly<Record<string, string>>;
+}
+
+export interface TcpCheck extends CheckBase, ProbeSchedule {
+  readonly type: "tcp";
+  /** Defaults to the instance's address. */
+  readonly address: string;
+}
+
+export interface GrpcCheck extends CheckBase, ProbeSchedule, TlsSettings {
+  readonly type: "grpc";
+  /** Defaults to the instance's address. */
+  readonly address: string;
+  /** The service name in the health request. Empty means the whole server. */
+  readonly service: string;
+  readonly tls: boolean;
+}
+
+export interface TtlCheck extends CheckBase {
+  readonly type: "ttl";
+  readonly ttlSeconds: number;
+}
+
+/** A check that only an agent runs. The command or path is in the agent's file, never in a key. */
+export interface AgentCheck extends CheckBase, ProbeSchedule {
+  readonly type: "command" | "memory" | "disk" | "inodes";
+}
+
+export type NetworkCheck = HttpCheck | TcpCheck | GrpcCheck;
+export type ProbedCheck = NetworkCheck | AgentCheck;
+export type Check = ProbedCheck | TtlCheck;
+
+type Input<Of extends Check, Required extends keyof Of> = Pick<Of, Required> & Partial<Of>;
+
+/** A check in which everything that has a default may be omitted. */
+export type CheckInput =
+  | Input<HttpCheck, "type" | "url">
+  | Input<TcpCheck, "type">
+  | Input<GrpcCheck, "type">
+  | Input<TtlCheck, "type" | "ttlSeconds">;
+
+const CHECK_TYPES = ["http", "tcp", "grpc", "ttl", "command", "memory", "disk", "inodes"] as const;
+
+export function isNetworkCheck(check: Check): check is NetworkCheck {
+  return check.type === "http" || check.type === "tcp" || check.type === "grpc";
+}
+
+export function isAgentCheck(check: Check): check is AgentCheck {
+  return check.type !== "ttl" && !isNetworkCheck(check);
+}
+
+export interface CheckContext {
+  /** The address of the instance, which is the default target. */
+  readonly address: string;
+  /** The IDs of the preceding checks. The new ID is added. */
+  readonly ids: Set<string>;
+  readonly isStrict: boolean;
+}
+
+export function parseCheck(value: unknown, path: string, context: CheckContext): Check {
+  const fields = new Fields(value, path);
+  const type = fields.oneOf("type", CHECK_TYPES);
+  let defaultId: string = type;
+  for (let number = 2; context.ids.has(defaultId); number++) defaultId = `${type}-${number}`;
+  const id = fields.text("id", defaultId);
+  if (!/^[^\p{Cc}\p{Cs}]+$/u.test(id))
+    throw fields.error("id", "must not be empty or contain control characters");
+  if (context.ids.has(id)) throw fields.error("id", `"${id}" is used by another check`);
+  context.ids.add(id);
+  const check = {
+    id,
+    name: fields.text("name", ""),
+    notes: fields.text("notes", ""),
+    initialState: fields.oneOf("initialState", HEALTH_STATES, "critical"),
+    ...parseSettings(type, fields, context.address),
+  };
+  if (context.isStrict) fields.rejectUnknown();
+  return check;
+}
+
+function parseSettings(type: Check["type"], fields: Fields, address: string) {
+  if (type === "ttl")
+    return { type, ttlSeconds: fields.integer("ttlSeconds", 1, MAX_INTERVAL_MS / 1000) };
+  const schedule = parseSchedule(fields);
+  if (type === "tcp") return { type, address: parseTarget(fields, address), ...schedule };
+  if (type !== "http" && type !== "grpc") return { type, ...schedule };
+  const shared = {
+    ...schedule,
+    tlsSkipVerify: fields.flag("tlsSkipVerify"),
+    tlsServerName: fields.text("tlsServerName", ""),
+  };
+  if (type === "grpc") {
+    const service = fields.text("service", "");
+    const tls = fields.flag("tls");
+    return { type, address: parseTarget(fields, address), service, tls, ...shared };
+  }
+  const method = fields.oneOf("method", ["GET", "HEAD"], "GET");
+  return { type, url: parseUrl(fields, address), method, headers: parseHeaders(fields), ...shared };
+}
+
+function parseSchedule(fields: Fields): ProbeSchedule {
+  const threshold = (name: string): number =>
+    fields.integer(name, 1, MAX_THRESHOLD, DEFAULT_THRESHOLD);
+  return {
+    intervalMs: fields.integer("intervalMs", MIN_INTERVAL_MS, MAX_INTERVAL_MS, DEFAULT_INTERVAL_MS),
+    timeoutMs: fields.integer("timeoutMs", 1, MAX_TIMEOUT_MS, DEFAULT_TIMEOUT_MS),
+    failuresBeforeCritical: threshold("failuresBeforeCritical"),
+    successesBeforePassing: threshold("successesBeforePassing"),
+  };
+}
+
+function parseTarget(fields: Fields, fallback: string): string {
+  const address = fields.text("address", fallback);
+  if (checkAddress(fields.pathOf("address"), address).port === 0)
+    throw fields.error("address", `"${address}" needs a port`);
+  return address;
+}
+
+function parseUrl(fields: Fields, address: string): string {
+  const given = fields.text("url");
+  const isBareIpv6 = !address.startsWith("[") && address.split(":").length > 2;
+  const url = given.startsWith("/")
+    ? `http://${isBareIpv6 ? `[${address}]` : address}${given}`
+    : given;
+  const parsed = URL.canParse(url) ? new URL(url) : null;
+  if (parsed === null || !/^https?:$/.test(parsed.protocol))
+    throw fields.error("url", `must be an http or https URL, or a path such as /health`);
+  if (parsed.username !== "" || parsed.password !== "")
+    throw fields.error("url", "must not contain credentials; set an Authorization header");
+  return url;
+}
+
+/** These would let a check send a body, and thus a second request, or switch protocols. */
+const RESERVED_HEADERS = /^(?:content-length|transfer-encoding|connection|upgrade|expect)$/i;
+
+function parseHeaders(fields: Fields): Record<string, string> {
+  const headers = fields.textMap("headers");
+  for (const [name, value] of Object.entries(headers)) {
+    if (!/^[\w!#$%&'*+.^`|~-]+$/.test(name) || RESERVED_HEADERS.test(name))
+      throw fields.error("headers", `cannot set ${JSON.stringify(name)}`);
+    if (!/^[\t -~]*$/.test(value)) throw fields.error(`headers.${name}`, "must be printable ASCII");
+  }
+  return headers;
+}

@@ -1,0 +1,95 @@
+/** What the owner of an instance declares about it. */
+
+import { checkAddress, formatAddress } from "./address.ts";
+import { type Check, type CheckInput, isAgentCheck, parseCheck } from "./check.ts";
+import { checkName, checkText, Fields, isObject } from "./fields.ts";
+import { DEFAULT_DEREGISTER_AFTER_MS, MAX_CHECKS, MAX_TAGS, MAX_WEIGHT } from "./limits.ts";
+import type { Listing } from "./listing.ts";
+
+/** Marks an instance or a node as taken out of service on purpose. */
+export interface Drain {
+  readonly reason: string;
+  readonly sinceMs: number;
+}
+
+export interface Definition {
+  /** `host:port`, or only a host. */
+  readonly address: string;
+  readonly weight: number;
+  /** The weight while the instance is in the warning state. Defaults to `weight`. */
+  readonly warningWeight: number;
+  readonly tags: readonly string[];
+  readonly metadata: Readonly<Record<string, string>>;
+  /** Empty if the instance names no node. */
+  readonly node: string;
+  readonly checks: readonly Check[];
+  /** A definition without a lease is deleted after this long in the critical state. 0 means never. */
+  readonly deregisterAfterMs: number;
+  /** True if the node's agent runs the checks, and the members do not. */
+  readonly isCheckedByAgent: boolean;
+  readonly drain: Drain | null;
+  /** Data that the catalog only stores, such as the fields of a Consul registration that it has no use for. */
+  readonly extra: Readonly<Record<string, unknown>>;
+}
+
+export type DefinitionInput = Pick<Definition, "address"> &
+  Partial<Omit<Definition, "checks" | "drain" | "isCheckedByAgent">> & {
+    readonly checks?: readonly CheckInput[];
+  };
+
+/**
+ * Validates user input and fills in the defaults.
+ *
+ * @throws CatalogError for an invalid or unknown field.
+ */
+export function parseDefinition(input: unknown, isCheckedByAgent = false): Definition {
+  const fields = new Fields(input, "");
+  const definition = { ...readFields(fields, true, isCheckedByAgent), drain: null };
+  fields.rejectUnknown();
+  return definition;
+}
+
+export function decodeDefinition(text: string): Definition {
+  const fields = new Fields(JSON.parse(text), "");
+  const drain = fields.get("drain");
+  return {
+    ...readFields(fields, false, fields.flag("isCheckedByAgent")),
+    drain: drain === undefined ? null : readDrain(drain),
+  };
+}
+
+function readFields(fields: Fields, isStrict: boolean, isCheckedByAgent: boolean) {
+  const address = formatAddress(checkAddress("address", fields.text("address")));
+  const weight = fields.integer("weight", 0, MAX_WEIGHT, 1);
+  const node = fields.text("node", "");
+  const context = { address, ids: new Set<string>(), isStrict };
+  const checks = fields.list("checks", MAX_CHECKS, (one, path) => parseCheck(one, path, context));
+  const agentCheck = checks.find(isAgentCheck);
+  if (agentCheck !== undefined && !isCheckedByAgent)
+    throw fields.error("checks", `of type ${agentCheck.type} are run only by kvorum agent`);
+  const extra = fields.get("extra") ?? {};
+  if (!isObject(extra)) throw fields.error("extra", "must be an object");
+  return {
+    address,
+    weight,
+    warningWeight: fields.integer("warningWeight", 0, MAX_WEIGHT, weight),
+    tags: fields.list("tags", MAX_TAGS, (tag, path) => checkText(path, tag)),
+    metadata: fields.textMap("metadata"),
+    node: node === "" ? "" : checkName("node", node),
+    checks,
+    deregisterAfterMs: fields.time("deregisterAfterMs", DEFAULT_DEREGISTER_AFTER_MS),
+    isCheckedByAgent,
+    extra,
+  };
+}
+
+export function readDrain(value: unknown): Drain {
+  const fields = new Fields(value, "drain");
+  return { reason: fields.text("reason", ""), sinceMs: fields.time("sinceMs", 0) };
+}
+
+export function listingOf(definition: Definition, isWarning = false): Listing {
+  const { address, tags, metadata, node } = definition;
+  const weight = isWarning ? definition.warningWeight : definition.weight;
+  return { ...checkAddress("address", address), weight, tags, metadata, node };
+}

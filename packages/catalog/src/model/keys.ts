@@ -1,0 +1,153 @@
+/** The key layout of the catalog. */
+
+export const DEFAULT_LISTING_PREFIX = "services/";
+export const DEFAULT_DATACENTER = "dc1";
+
+/** Everything except the local listings is stored under this prefix. */
+export const CATALOG_ROOT = "kvorum/catalog/";
+export const SERVICES_PREFIX = `${CATALOG_ROOT}services/`;
+export const NODES_PREFIX = `${CATALOG_ROOT}nodes/`;
+export const CHECKERS_PREFIX = `${CATALOG_ROOT}checkers/`;
+
+/** Where a cluster keeps its listings. */
+export interface CatalogLayout {
+  /** The prefix that listings are written to. */
+  readonly prefix: string;
+  /** Further prefixes with the listings of other frameworks. They are never written. */
+  readonly readPrefixes: readonly string[];
+  readonly datacenter: string;
+}
+
+export const DEFAULT_LAYOUT: CatalogLayout = {
+  prefix: DEFAULT_LISTING_PREFIX,
+  readPrefixes: [],
+  datacenter: DEFAULT_DATACENTER,
+};
+
+export interface InstanceName {
+  readonly service: string;
+  readonly id: string;
+}
+
+export function listingKey(prefix: string, { service, id }: InstanceName): string {
+  return `${prefix}${service}/${id}`;
+}
+
+export function servicePrefix(service: string): string {
+  return `${SERVICES_PREFIX}${service}/`;
+}
+
+/** The prefix of an instance's definition, health and beats. */
+export function instancePrefix({ service, id }: InstanceName): string {
+  return `${servicePrefix(service)}${id}/`;
+}
+
+export function definitionKey(name: InstanceName): string {
+  return `${instancePrefix(name)}definition`;
+}
+
+export function healthKey(name: InstanceName): string {
+  return `${instancePrefix(name)}health`;
+}
+
+export function beatKey(name: InstanceName, check: string): string {
+  return `${instancePrefix(name)}beat/${check}`;
+}
+
+export function nodeKey(node: string): string {
+  return NODES_PREFIX + node;
+}
+
+/** Separate from the node's key, so that a node stays drained while its agent restarts. */
+export function nodeDrainKey(node: string): string {
+  return `${nodeKey(node)}/drain`;
+}
+
+export function checkerKey(checker: string): string {
+  return CHECKERS_PREFIX + checker;
+}
+
+/** Has no lease: it marks the data center as known even after its copies have expired. */
+export function importKey(datacenter: string): string {
+  return `${CATALOG_ROOT}imports/${datacenter}`;
+}
+
+/** Shares the lease of the copies, and is written once they are complete. */
+export function importLiveKey(datacenter: string): string {
+  return `${importKey(datacenter)}/live`;
+}
+
+export function importLockName(datacenter: string): string {
+  return `${importKey(datacenter)}/lock`;
+}
+
+export function remotePrefix(datacenter: string): string {
+  return `${CATALOG_ROOT}remote/${datacenter}/`;
+}
+
+export type ParsedKey =
+  | ({ readonly kind: "listing"; readonly isReadOnly: boolean } & InstanceName)
+  | ({ readonly kind: "remote"; readonly datacenter: string } & InstanceName)
+  | ({ readonly kind: "definition" | "health" } & InstanceName)
+  | ({ readonly kind: "beat"; readonly check: string } & InstanceName)
+  | {
+      readonly kind: "node" | "nodeDrain" | "checker" | "import" | "importLive";
+      readonly name: string;
+    };
+
+/**
+ * Returns null for a key that is not part of the catalog. The ID of a listing may contain slashes,
+ * because `ServiceRegistry` lists the instances of `api/v2` under `api` as well.
+ */
+export function parseKey(layout: CatalogLayout, key: string): ParsedKey | null {
+  if (key.startsWith(CATALOG_ROOT)) return parseRootKey(key.slice(CATALOG_ROOT.length));
+  const prefix = [layout.prefix, ...layout.readPrefixes].find((one) => key.startsWith(one));
+  const name = prefix === undefined ? null : parseInstanceName(key.slice(prefix.length));
+  return name && { kind: "listing", isReadOnly: prefix !== layout.prefix, ...name };
+}
+
+function parseInstanceName(path: string): InstanceName | null {
+  const slash = path.indexOf("/");
+  if (slash <= 0 || slash === path.length - 1) return null;
+  return { service: path.slice(0, slash), id: path.slice(slash + 1) };
+}
+
+function parseRootKey(path: string): ParsedKey | null {
+  const [folder, name = "", ...rest] = path.split("/");
+  if (name === "") return null;
+  const suffix = rest.length === 0 ? null : rest.join("/");
+  if (folder === "services") {
+    const [id = "", kind, ...check] = rest;
+    if (id === "") return null;
+    if (kind === "beat") return { kind, service: name, id, check: check.join("/") };
+    const isKnown = (kind === "definition" || kind === "health") && check.length === 0;
+    return isKnown ? { kind, service: name, id } : null;
+  }
+  if (folder === "remote") {
+    const instance = parseInstanceName(suffix ?? "");
+    return instance && { kind: "remote", datacenter: name, ...instance };
+  }
+  if (folder === "nodes" && suffix === null) return { kind: "node", name };
+  if (folder === "nodes" && suffix === "drain") return { kind: "nodeDrain", name };
+  if (folder === "imports" && suffix === null) return { kind: "import", name };
+  if (folder === "imports" && suffix === "live") return { kind: "importLive", name };
+  return folder === "checkers" && suffix === null ? { kind: "checker", name } : null;
+}
+
+/** Returns why the layout is invalid, or null. */
+export function layoutProblem({ prefix, readPrefixes, datacenter }: CatalogLayout): string | null {
+  const prefixes = [prefix, ...readPrefixes];
+  for (const [at, one] of prefixes.entries()) {
+    if (!one.endsWith("/")) return `the prefix "${one}" must end with a slash`;
+    const other = [CATALOG_ROOT, ...prefixes.slice(0, at)].find(
+      (earlier) => earlier.startsWith(one) || one.startsWith(earlier),
+    );
+    if (other !== undefined) return `the prefix "${one}" overlaps "${other}"`;
+  }
+  return datacenterProblem(datacenter);
+}
+
+export function datacenterProblem(name: string): string | null {
+  if (/^[a-z\d](?:[a-z\d_-]{0,61}[a-z\d])?$/.test(name)) return null;
+  return `the data center name "${name}" must be a lowercase DNS label, such as dc1`;
+}

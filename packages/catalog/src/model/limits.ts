@@ -1,0 +1,26 @@
+/** Limits and defaults of the catalog. docs/service-discovery.md documents them. */
+
+/** Definitions that exceed one of these limits are rejected, and ignored if they are stored. */
+export const MAX_CHECKS = 8;
+export const MAX_NAME_LENGTH = 255;
+export const MAX_TAGS = 256;
+export const MAX_MAP_ENTRIES = 64;
+export const MAX_TEXT_LENGTH = 2048;
+/** The weight of an SRV record has 16 bits. */
+export const MAX_WEIGHT = 65_535;
+/** A larger stored value is counted as unreadable without being parsed. */
+export const MAX_VALUE_BYTES = 256 * 1024;
+/** Longer reasons are truncated. */
+export const MAX_REASON_LENGTH = 512;
+
+export const DEFAULT_INTERVAL_MS = 5000;
+export const MIN_INTERVAL_MS = 1000;
+export const DEFAULT_TIMEOUT_MS = 2000;
+export const MAX_TIMEOUT_MS = 60_000;
+export const MAX_INTERVAL_MS = 24 * 3_600_000;
+export const DEFAULT_THRESHOLD = 2;
+export const MAX_THRESHOLD = 100;
+export const DEFAULT_DEREGISTER_AFTER_MS = 72 * 3_600_000;
+
+/** How many deleted services keep their own revision. Older ones share one; see `ServiceTable`. */
+export const MAX_DELETED_SERVICES = 10_000;

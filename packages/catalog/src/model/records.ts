@@ -1,0 +1,107 @@
+/** The values that checkers and agents write. Times are milliseconds since the Unix epoch. */
+
+import { HEALTH_STATES, type HealthState } from "./check.ts";
+import { checkText, Fields, invalid } from "./fields.ts";
+import type { CatalogLayout } from "./keys.ts";
+import { MAX_CHECKS, MAX_MAP_ENTRIES, MAX_REASON_LENGTH } from "./limits.ts";
+
+/** The outcome of one probe or heartbeat. */
+export interface CheckResult {
+  readonly state: HealthState;
+  readonly reason: string;
+}
+
+/** The state of a check. `reason` is the one that caused the last change, not the latest one. */
+export interface CheckStatus extends CheckResult {
+  readonly id: string;
+  /** 0 until the check has a result. */
+  readonly sinceMs: number;
+}
+
+export interface Health {
+  readonly checks: readonly CheckStatus[];
+  /** When the instance last failed or recovered, oldest first. Flap damping uses these. */
+  readonly changesMs: readonly number[];
+  /** If not 0, the instance has recovered but flap damping keeps it unlisted until this time. */
+  readonly heldUntilMs: number;
+}
+
+/** What an agent publishes about its host. */
+export interface NodeRecord {
+  readonly address: string;
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly checks: readonly CheckStatus[];
+}
+
+/** A member that runs checks. Clients read the cluster's layout from it. */
+export interface CheckerRecord extends CatalogLayout {
+  readonly name: string;
+  /** Whether the member has `--health-check-allow`, and therefore runs network checks. */
+  readonly canProbe: boolean;
+}
+
+export interface ImportRecord {
+  /** Failover tries imports in ascending order. */
+  readonly order: number;
+}
+
+export function shortReason(reason: string): string {
+  const line = reason
+    .slice(0, 4 * MAX_REASON_LENGTH)
+    .replace(/[\s\p{Cc}]+/gu, " ")
+    .trim();
+  return line.length > MAX_REASON_LENGTH ? `${line.slice(0, MAX_REASON_LENGTH - 3)}...` : line;
+}
+
+export function decodeBeat(text: string): CheckResult {
+  return readResult(fieldsOf(text));
+}
+
+export function decodeHealth(text: string): Health {
+  const fields = fieldsOf(text);
+  return {
+    checks: fields.list("checks", MAX_CHECKS, readStatus),
+    changesMs: fields.list("changesMs", MAX_MAP_ENTRIES, (time, path) => {
+      if (typeof time !== "number") throw invalid(`${path} must be a number`);
+      return time;
+    }),
+    heldUntilMs: fields.time("heldUntilMs", 0),
+  };
+}
+
+export function decodeNode(text: string): NodeRecord {
+  const fields = fieldsOf(text);
+  return {
+    address: fields.text("address"),
+    metadata: fields.textMap("metadata"),
+    checks: fields.list("checks", MAX_CHECKS, readStatus),
+  };
+}
+
+export function decodeChecker(text: string): CheckerRecord {
+  const fields = fieldsOf(text);
+  return {
+    name: fields.text("name"),
+    canProbe: fields.flag("canProbe"),
+    prefix: fields.text("prefix"),
+    readPrefixes: fields.list("readPrefixes", MAX_MAP_ENTRIES, (one, path) => checkText(path, one)),
+    datacenter: fields.text("datacenter"),
+  };
+}
+
+export function decodeImport(text: string): ImportRecord {
+  return { order: fieldsOf(text).integer("order", 0, Number.MAX_SAFE_INTEGER, 0) };
+}
+
+function fieldsOf(text: string): Fields {
+  return new Fields(JSON.parse(text), "");
+}
+
+function readResult(fields: Fields): CheckResult {
+  return { state: fields.oneOf("state", HEALTH_STATES), reason: fields.text("reason", "") };
+}
+
+function readStatus(value: unknown, path: string): CheckStatus {
+  const fields = new Fields(value, path);
+  return { id: fields.text("id"), ...readResult(fields), sinceMs: fields.time("sinceMs", 0) };
+}

@@ -1,0 +1,344 @@
+/** The catalog in memory. `followCatalog()` and `readCatalog()` of the library fill it. */
+
+import { bytesToUtf8 } from "@kvorum/base";
+import { worstState } from "../model/assessment.ts";
+import { type Drain, decodeDefinition, readDrain } from "../model/definition.ts";
+import { invalid } from "../model/fields.ts";
+import { type CatalogLayout, type InstanceName, type ParsedKey, parseKey } from "../model/keys.ts";
+import { MAX_VALUE_BYTES } from "../model/limits.ts";
+import { decodeListing } from "../model/listing.ts";
+import {
+  type CheckerRecord,
+  decodeBeat,
+  decodeChecker,
+  decodeHealth,
+  decodeImport,
+  decodeNode,
+  type ImportRecord,
+  type NodeRecord,
+} from "../model/records.ts";
+import {
+  buildInstance,
+  type CatalogNode,
+  type Instance,
+  type InstanceKeys,
+  NO_KEYS,
+  type NodeFacts,
+  type Stored,
+} from "./instance.ts";
+import { type Services, ServiceTable } from "./service-table.ts";
+
+export interface KeyUpdate {
+  readonly key: string;
+  /** Null for a deletion. */
+  readonly entry: (Omit<Stored<unknown>, "value"> & { readonly valueBytes: Uint8Array }) | null;
+}
+
+export interface InstanceChange {
+  readonly previous: Instance | null;
+  readonly current: Instance | null;
+}
+
+export interface CatalogChange {
+  readonly instances: readonly InstanceChange[];
+  /** The nodes whose agent record or drain changed. */
+  readonly nodes: readonly string[];
+  readonly checkersChanged: boolean;
+  readonly importsChanged: boolean;
+}
+
+export interface Datacenter {
+  readonly name: string;
+  readonly isLocal: boolean;
+  /** False for an import whose copies have expired or are not complete yet. */
+  readonly isAvailable: boolean;
+  readonly services: Services;
+}
+
+type FullName = InstanceName & { readonly datacenter: string };
+
+/** What one call of `apply()` has touched. */
+class Batch {
+  readonly instances = new Map<string, FullName>();
+  readonly nodes = new Set<string>();
+  checkersChanged = false;
+  importsChanged = false;
+}
+
+export class CatalogView {
+  readonly layout: CatalogLayout;
+  readonly #local = new ServiceTable();
+  readonly #remote = new Map<string, ServiceTable>();
+  readonly #instanceKeys = new Map<string, InstanceKeys>();
+  readonly #instancesByNode = new Map<string, Set<Instance>>();
+  readonly #agents = new Map<string, NodeRecord>();
+  readonly #nodeDrains = new Map<string, Drain>();
+  readonly #checkers = new Map<string, Stored<CheckerRecord>>();
+  readonly #imports = new Map<string, ImportRecord>();
+  readonly #liveImports = new Map<string, true>();
+  readonly #unreadable = new Map<string, string>();
+  readonly #keyRevisions = new Map<string, number>();
+  readonly #listeners = new Set<(change: CatalogChange) => void>();
+  #loadedRevision = 0;
+  #nodesRevision = 1;
+
+  constructor(layout: CatalogLayout) {
+    this.layout = layout;
+  }
+
+  /** False until all keys have been read once. Until then, a missing service proves nothing. */
+  get isLoaded(): boolean {
+    return this.#loadedRevision > 0;
+  }
+
+  /** The services of this cluster. */
+  get local(): Services {
+    return this.#local;
+  }
+
+  /** Returns null for a data center that is neither local nor imported. */
+  datacenter(name: string): Datacenter | null {
+    if (name === this.layout.datacenter)
+      return { name, isLocal: true, isAvailable: true, services: this.#local };
+    if (!this.#imports.has(name)) return null;
+    const isAvailable = this.#liveImports.has(name);
+    return { name, isLocal: false, isAvailable, services: this.#table(name) };
+  }
+
+  /** The local data center, then the imports in failover order. */
+  datacenters(): Datacenter[] {
+    const imported = [...this.#imports]
+      .sort(([a, first], [b, second]) => first.order - second.order || (a < b ? -1 : 1))
+      .map(([name]) => name);
+    return [...new Set([this.layout.datacenter, ...imported])].map((one) => this.datacenter(one)!);
+  }
+
+  /** The listed instances of the first available data center that has any. */
+  failover(service: string): Instance[] {
+    for (const { isAvailable, services } of this.datacenters()) {
+      const listed = services.instances(service).filter(({ isListed }) => isListed);
+      if (isAvailable && listed.length > 0) return listed;
+    }
+    return [];
+  }
+
+  node(name: string): CatalogNode | null {
+    const { node: agent, nodeDrain: drain } = this.nodeFacts(name);
+    const instances = [...(this.#instancesByNode.get(name) ?? [])].sort((a, b) =>
+      `${a.service}/${a.id}` < `${b.service}/${b.id}` ? -1 : 1,
+    );
+    if (agent === null && drain === null && instances.length === 0) return null;
+    const { address = instances[0]?.host ?? "", metadata = {}, checks = [] } = agent ?? {};
+    const hasAgent = agent !== null;
+    return {
+      name,
+      address,
+      metadata,
+      hasAgent,
+      state: worstState(checks),
+      checks,
+      drain,
+      instances,
+    };
+  }
+
+  /** The local nodes, sorted by name. */
+  nodes(): CatalogNode[] {
+    const maps = [this.#agents, this.#nodeDrains, this.#instancesByNode];
+    const names = new Set(maps.flatMap((map) => [...map.keys()]));
+    return [...names].sort().map((name) => this.node(name)!);
+  }
+
+  /** Increases when an agent record or a node's drain changes. Instances have their own revisions. */
+  get nodesRevision(): number {
+    return this.#nodesRevision;
+  }
+
+  nodeFacts(name: string): NodeFacts {
+    return { node: this.#agents.get(name) ?? null, nodeDrain: this.#nodeDrains.get(name) ?? null };
+  }
+
+  /** The live checkers, by member ID. */
+  get checkers(): ReadonlyMap<string, Stored<CheckerRecord>> {
+    return this.#checkers;
+  }
+
+  /** The keys whose values are ignored, each with the reason. */
+  get unreadable(): ReadonlyMap<string, string> {
+    return this.#unreadable;
+  }
+
+  /**
+   * Calls `listener` synchronously after each change. The first call follows the load and reports every
+   * instance as new. The listener must not throw. Returns a function that unsubscribes.
+   */
+  subscribe(listener: (change: CatalogChange) => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Applies the updates atomically. Updates that change nothing, and unrelated keys, are skipped. */
+  apply(updates: Iterable<KeyUpdate>, revision: number): void {
+    const batch = new Batch();
+    for (const update of updates) this.#update(update, batch);
+    for (const node of batch.nodes) {
+      for (const instance of this.#instancesByNode.get(node) ?? [])
+        batch.instances.set(pathOf(instance), instance);
+    }
+    if (batch.nodes.size > 0) this.#nodesRevision = Math.max(this.#nodesRevision + 1, revision);
+    const instances = this.#rebuild(batch.instances.values(), revision);
+    const { checkersChanged, importsChanged } = batch;
+    const hasChanged = instances.length + batch.nodes.size > 0 || checkersChanged || importsChanged;
+    if (this.isLoaded && hasChanged)
+      this.#notify({ instances, nodes: [...batch.nodes], checkersChanged, importsChanged });
+  }
+
+  /** Completes a read of all keys at `revision`. Keys that are not in `found` are deleted. */
+  finishLoad(found: ReadonlySet<string>, revision: number): void {
+    const missing = [...this.#keyRevisions.keys()].filter((key) => !found.has(key));
+    this.apply(
+      missing.map((key) => ({ key, entry: null })),
+      revision,
+    );
+    if (this.isLoaded) return;
+    this.#loadedRevision = revision;
+    this.#nodesRevision = revision;
+    const tables = [this.#local, ...this.#remote.values()];
+    for (const table of tables) table.raiseFloor(revision);
+    this.#notify({
+      instances: tables.flatMap((one) =>
+        [...one.all()].map((current) => ({ previous: null, current })),
+      ),
+      nodes: [...new Set([...this.#agents.keys(), ...this.#nodeDrains.keys()])],
+      checkersChanged: true,
+      importsChanged: true,
+    });
+  }
+
+  #notify(change: CatalogChange): void {
+    for (const listener of [...this.#listeners]) listener(change);
+  }
+
+  #table(datacenter: string): ServiceTable {
+    if (datacenter === this.layout.datacenter) return this.#local;
+    let table = this.#remote.get(datacenter);
+    if (table === undefined) {
+      table = new ServiceTable();
+      if (this.isLoaded) table.raiseFloor(this.#loadedRevision);
+      this.#remote.set(datacenter, table);
+    }
+    return table;
+  }
+
+  #update({ key, entry }: KeyUpdate, batch: Batch): void {
+    const parsed = parseKey(this.layout, key);
+    if (parsed === null || this.#keyRevisions.get(key) === entry?.revision) return;
+    setOrDelete(this.#keyRevisions, key, entry?.revision);
+    this.#unreadable.delete(key);
+    try {
+      if (entry !== null && entry.valueBytes.length > MAX_VALUE_BYTES)
+        throw invalid(`the value is larger than ${MAX_VALUE_BYTES} bytes`);
+      const stored = entry && {
+        value: bytesToUtf8(entry.valueBytes),
+        revision: entry.revision,
+        createRevision: entry.createRevision,
+        lease: entry.lease,
+      };
+      this.#store(parsed, stored, batch);
+    } catch (error) {
+      this.#unreadable.set(key, (error as Error).message);
+      this.#store(parsed, null, batch);
+    }
+  }
+
+  #store(key: ParsedKey, stored: Stored<string> | null, batch: Batch): void {
+    if ("service" in key) {
+      if (key.kind === "remote" && key.datacenter === this.layout.datacenter) return;
+      const datacenter = key.kind === "remote" ? key.datacenter : this.layout.datacenter;
+      const name = { datacenter, service: key.service, id: key.id };
+      const keys = withKey(this.#instanceKeys.get(pathOf(name)) ?? NO_KEYS, key, stored);
+      this.#instanceKeys.set(pathOf(name), keys);
+      batch.instances.set(pathOf(name), name);
+      return;
+    }
+    const { kind, name } = key;
+    if (kind === "checker") {
+      setOrDelete(this.#checkers, name, decoded(stored, decodeChecker));
+      batch.checkersChanged = true;
+    } else if (kind === "node") {
+      setOrDelete(this.#agents, name, stored && decodeNode(stored.value));
+      batch.nodes.add(name);
+    } else if (kind === "nodeDrain") {
+      setOrDelete(this.#nodeDrains, name, stored && readDrain(JSON.parse(stored.value)));
+      batch.nodes.add(name);
+    } else {
+      if (kind === "import") setOrDelete(this.#imports, name, stored && decodeImport(stored.value));
+      else setOrDelete(this.#liveImports, name, stored && true);
+      batch.importsChanged = true;
+    }
+  }
+
+  #rebuild(names: Iterable<FullName>, revision: number): InstanceChange[] {
+    const changes: InstanceChange[] = [];
+    const touched = new Map<ServiceTable, Set<string>>();
+    for (const name of names) {
+      const table = this.#table(name.datacenter);
+      const keys = this.#instanceKeys.get(pathOf(name))!;
+      const previous = table.instance(name.service, name.id);
+      const current = buildInstance(name, keys, (node) => this.nodeFacts(node));
+      if (current === null && keys.health === null && keys.beats.size === 0)
+        this.#instanceKeys.delete(pathOf(name));
+      if (previous === null && current === null) continue;
+      table.set(name.service, name.id, current);
+      touched.set(table, (touched.get(table) ?? new Set<string>()).add(name.service));
+      if (table === this.#local) this.#indexByNode(previous, current);
+      changes.push({ previous, current });
+    }
+    for (const [table, services] of touched) table.touch(services, revision);
+    return changes;
+  }
+
+  #indexByNode(previous: Instance | null, current: Instance | null): void {
+    const index = this.#instancesByNode;
+    if (previous !== null) {
+      const siblings = index.get(previous.node);
+      siblings?.delete(previous);
+      if (siblings?.size === 0) index.delete(previous.node);
+    }
+    if (current !== null && current.node !== "")
+      index.set(current.node, (index.get(current.node) ?? new Set<Instance>()).add(current));
+  }
+}
+
+function pathOf({ datacenter, service, id }: FullName): string {
+  return `${datacenter}/${service}/${id}`;
+}
+
+function setOrDelete<Value>(map: Map<string, Value>, key: string, value?: Value | null): void {
+  if (value == null) map.delete(key);
+  else map.set(key, value);
+}
+
+function decoded<Value>(
+  stored: Stored<string> | null,
+  decode: (text: string) => Value,
+): Stored<Value> | null {
+  return stored && { ...stored, value: decode(stored.value) };
+}
+
+function withKey(
+  keys: InstanceKeys,
+  key: Extract<ParsedKey, InstanceName>,
+  stored: Stored<string> | null,
+): InstanceKeys {
+  if (key.kind === "definition") return { ...keys, definition: decoded(stored, decodeDefinition) };
+  if (key.kind === "health") return { ...keys, health: decoded(stored, decodeHealth) };
+  if (key.kind === "beat") {
+    const beats = new Map(keys.beats);
+    setOrDelete(beats, key.check, stored && decodeBeat(stored.value));
+    return { ...keys, beats };
+  }
+  const listing = stored && { ...stored, value: decodeListing(stored.value), text: stored.value };
+  const isForeign = key.kind === "listing" && key.isReadOnly;
+  return isForeign ? { ...keys, foreignListing: listing } : { ...keys, listing };
+}

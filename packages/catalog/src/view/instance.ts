@@ -1,0 +1,111 @@
+/** The instances and nodes that a `CatalogView` presents. They are immutable; a change replaces them. */
+
+import { formatAddress } from "../model/address.ts";
+import { assess, type InstanceFacts } from "../model/assessment.ts";
+import type { HealthState } from "../model/check.ts";
+import { type Definition, type Drain, listingOf } from "../model/definition.ts";
+import type { InstanceName } from "../model/keys.ts";
+import type { Listing } from "../model/listing.ts";
+import type { CheckResult, CheckStatus, Health } from "../model/records.ts";
+
+/** A decoded value with the metadata of its key. */
+export interface Stored<Value> {
+  readonly value: Value;
+  readonly revision: number;
+  readonly createRevision: number;
+  readonly lease: bigint | null;
+}
+
+/** The keys of one instance. */
+export interface InstanceKeys {
+  readonly listing: (Stored<Listing> & { readonly text: string }) | null;
+  /** A listing under one of the read-only prefixes. `listing` takes precedence. */
+  readonly foreignListing: Stored<Listing> | null;
+  readonly definition: Stored<Definition> | null;
+  readonly health: Stored<Health> | null;
+  readonly beats: ReadonlyMap<string, CheckResult>;
+}
+
+export const NO_KEYS: InstanceKeys = {
+  listing: null,
+  foreignListing: null,
+  definition: null,
+  health: null,
+  beats: new Map(),
+};
+
+export interface Instance extends InstanceName, Listing {
+  readonly datacenter: string;
+  /** `host:port`, or only the host if the port is 0. */
+  readonly address: string;
+  /** True if the listing exists, that is, if clients should send traffic to the instance. */
+  readonly isListed: boolean;
+  /** Draining does not affect the state. An instance without a definition is always passing. */
+  readonly state: HealthState;
+  /** One status for each of `definition.checks`, in the same order. */
+  readonly checks: readonly CheckStatus[];
+  /** Why the instance is drained or not passing, most important first. */
+  readonly reasons: readonly string[];
+  /** Null for a plain listing and for an imported instance. */
+  readonly definition: Definition | null;
+  /** The drain of the instance, or else that of its node. */
+  readonly drain: Drain | null;
+  readonly createRevision: number;
+  /** The last write to the listing, the definition or the health. */
+  readonly modRevision: number;
+  readonly keys: InstanceKeys;
+}
+
+/** A host that runs an agent, is drained, or is named by a local instance. */
+export interface CatalogNode {
+  readonly name: string;
+  /** The agent's address, or else the host of one of the node's instances. May be empty. */
+  readonly address: string;
+  readonly metadata: Readonly<Record<string, string>>;
+  readonly hasAgent: boolean;
+  readonly state: HealthState;
+  readonly checks: readonly CheckStatus[];
+  readonly drain: Drain | null;
+  readonly instances: readonly Instance[];
+}
+
+export type NodeFacts = Pick<InstanceFacts, "node" | "nodeDrain">;
+
+export function factsOf(
+  keys: InstanceKeys,
+  definition: Definition,
+  node: NodeFacts,
+): InstanceFacts {
+  return { definition, health: keys.health?.value ?? null, beats: keys.beats, ...node };
+}
+
+/** Returns null if the keys are only leftovers, such as a beat without a definition. */
+export function buildInstance(
+  name: InstanceName & { readonly datacenter: string },
+  keys: InstanceKeys,
+  nodeFacts: (node: string) => NodeFacts,
+): Instance | null {
+  const stored = keys.listing ?? keys.foreignListing;
+  const owner = keys.definition ?? stored;
+  if (owner === null) return null;
+  const definition = keys.definition?.value ?? null;
+  const facts = definition && factsOf(keys, definition, nodeFacts(definition.node));
+  const { state = "passing", checks = [], reasons = [] } = facts === null ? {} : assess(facts);
+  const listing = definition === null ? stored!.value : listingOf(definition, state === "warning");
+  return {
+    datacenter: name.datacenter,
+    service: name.service,
+    id: name.id,
+    address: formatAddress(listing),
+    ...listing,
+    isListed: (definition === null ? stored : keys.listing) !== null,
+    state,
+    checks,
+    reasons,
+    definition,
+    drain: definition?.drain ?? facts?.nodeDrain ?? null,
+    createRevision: owner.createRevision,
+    modRevision: Math.max(owner.revision, stored?.revision ?? 0, keys.health?.revision ?? 0),
+    keys,
+  };
+}

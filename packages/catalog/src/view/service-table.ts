@@ -1,0 +1,98 @@
+import { MAX_DELETED_SERVICES } from "../model/limits.ts";
+import type { Instance } from "./instance.ts";
+
+interface Service {
+  readonly instances: Map<string, Instance>;
+  /** The instances sorted by ID, or null after a change. */
+  sorted: readonly Instance[] | null;
+  revision: number;
+}
+
+/** Methods of a `ServiceTable` that do not change it. */
+export type Services = Omit<ServiceTable, "set" | "touch" | "raiseFloor">;
+
+/**
+ * The services of one data center. Each result has a revision: that of the last change to it, deletions
+ * included. A revision is at least 1, never decreases, and increases whenever its result changes.
+ */
+export class ServiceTable {
+  readonly #services = new Map<string, Service>();
+  /** The revisions of deleted services, oldest first. */
+  readonly #deleted = new Map<string, number>();
+  /** Deletions up to this revision may be unknown, because they precede the load or were evicted. */
+  #floor = 1;
+  #revision = 1;
+
+  /** The revision of the last change to any instance. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** The services that have an instance, listed or not, sorted by name. */
+  names(): string[] {
+    return [...this.#services.keys()].sort();
+  }
+
+  /** All instances of a service, listed or not, sorted by ID. The same array is returned until one changes. */
+  instances(name: string): readonly Instance[] {
+    const service = this.#services.get(name);
+    if (service === undefined) return [];
+    service.sorted ??= [...service.instances.values()].sort((a, b) => (a.id < b.id ? -1 : 1));
+    return service.sorted;
+  }
+
+  instance(service: string, id: string): Instance | null {
+    return this.#services.get(service)?.instances.get(id) ?? null;
+  }
+
+  /** The instances of all services, in no particular order. */
+  *all(): Generator<Instance, void, void> {
+    for (const { instances } of this.#services.values()) yield* instances.values();
+  }
+
+  /** The revision of `instances(service)`, even if there are none. */
+  revisionOf(service: string): number {
+    return this.#services.get(service)?.revision ?? this.#deleted.get(service) ?? this.#floor;
+  }
+
+  /** Call `touch()` afterwards, once for each service. */
+  set(name: string, id: string, instance: Instance | null): void {
+    let service = this.#services.get(name);
+    if (service === undefined) {
+      service = { instances: new Map(), sorted: null, revision: this.revisionOf(name) };
+      this.#services.set(name, service);
+      this.#deleted.delete(name);
+    }
+    service.sorted = null;
+    if (instance === null) service.instances.delete(id);
+    else service.instances.set(id, instance);
+  }
+
+  /**
+   * Records that the services changed at `revision`. Each prefix has a separate watch, so a change can
+   * arrive after a later one. The result's revision must increase even then, or a blocking query would
+   * miss the change.
+   */
+  touch(names: Iterable<string>, revision: number): void {
+    this.#revision = Math.max(this.#revision + 1, revision);
+    for (const name of names) {
+      const service = this.#services.get(name)!;
+      service.revision = Math.max(service.revision + 1, revision);
+      if (service.instances.size > 0) continue;
+      this.#services.delete(name);
+      this.#deleted.set(name, service.revision);
+    }
+    for (const [name, deletedAt] of this.#deleted) {
+      if (this.#deleted.size <= MAX_DELETED_SERVICES) break;
+      this.#deleted.delete(name);
+      this.#floor = Math.max(this.#floor, deletedAt);
+    }
+  }
+
+  /** After the first load, sets every revision to that of the load. */
+  raiseFloor(revision: number): void {
+    this.#floor = revision;
+    this.#revision = revision;
+    for (const service of this.#services.values()) service.revision = revision;
+  }
+}

@@ -1,0 +1,23 @@
+import { CatalogView } from "@kvorum/catalog";
+import { CatalogFollower } from "@kvorum/library/catalog";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { localClient } from "../local-client/local-client.ts";
+import { type LayoutFlags, layoutOf } from "./flags.ts";
+
+const TOPIC = "catalog/follower";
+
+/**
+ * Returns the member's only copy of the catalog, and starts it for the first extension that needs it.
+ * Call it from `start`. The view loads without a quorum, and keeps its state while there is none.
+ */
+export function sharedCatalog(
+  host: Omit<ExtensionHost, "flags" | "isSet"> & Pick<ExtensionHost<LayoutFlags>, "flags">,
+): CatalogFollower {
+  const [existing] = host.provided(TOPIC);
+  if (existing !== undefined) return existing as CatalogFollower;
+  const view = new CatalogView(layoutOf(host));
+  const follower = new CatalogFollower(localClient(host, "system"), view, { serializable: true });
+  host.provide(TOPIC, follower);
+  host.run("follow the catalog", () => follower.run(host.stopping));
+  return follower;
+}

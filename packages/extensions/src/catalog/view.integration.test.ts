@@ -1,0 +1,62 @@
+import assert from "node:assert/strict";
+import { type TestContext, test } from "node:test";
+import { parseDefinition } from "@kvorum/catalog";
+import { type CatalogFollower, CatalogWriter } from "@kvorum/library/catalog";
+import type { Extension } from "@kvorum/server/extension";
+import { startTestMember, until } from "../testing/test-member.ts";
+import { catalog } from "./extension.ts";
+import { type LayoutFlags, layoutFlags } from "./flags.ts";
+import { sharedCatalog } from "./shared-catalog.ts";
+
+const web = { service: "web", id: "a" };
+
+async function startReader(t: TestContext, flags: readonly string[] = []) {
+  let follower!: CatalogFollower;
+  const reader: Extension<LayoutFlags> = {
+    name: "reader",
+    flags: layoutFlags,
+    isEnabled: () => true,
+    load: async () => ({
+      start(host) {
+        follower = sharedCatalog(host);
+      },
+    }),
+  };
+  const { etcd } = await startTestMember(t, { extensions: [catalog, reader], flags });
+  await until(() => follower.view.isLoaded);
+  const sync = async () => follower.reaches((await etcd.put("other", "")).revision, t.signal);
+  return { etcd, view: follower.view, sync, writer: new CatalogWriter(etcd, "services/") };
+}
+
+test("a transaction that spans both prefixes reaches the view as one change", async (t) => {
+  const { view, writer, sync } = await startReader(t);
+  const seen: unknown[] = [];
+  view.subscribe(({ instances }) =>
+    seen.push(instances.map(({ current }) => current && [current.isListed, current.reasons])),
+  );
+  await writer.register(web, parseDefinition({ address: "10.0.0.7:80" }));
+  await writer.drain(web, "upgrade");
+  await writer.resume(web);
+  assert.equal(await writer.deregister(web), true);
+  await sync();
+  assert.deepEqual(seen, [[[true, []]], [[false, ["drained: upgrade"]]], [[true, []]], [null]]);
+});
+
+test("registering the same definition again writes nothing and keeps a drain", async (t) => {
+  const { etcd, writer } = await startReader(t);
+  const definition = parseDefinition({ address: "10.0.0.7:80", tags: ["v2"] });
+  await writer.register(web, definition);
+  await writer.drain(web, "");
+  const before = (await etcd.list({})).revision;
+  await writer.register(web, definition);
+  assert.equal((await etcd.list({})).revision, before);
+  assert.equal(await etcd.get("services/web/a"), null);
+});
+
+test("extensions share the layout flags, and listings of other frameworks are read", async (t) => {
+  const flags = ["--enable-catalog", "--datacenter=eu", "--catalog-read-prefixes=/microservices/"];
+  const { etcd, view, sync } = await startReader(t, flags);
+  await etcd.put("/microservices/pay/1", '{"endpoints":["grpc://10.0.0.8:9000?isSecure=false"]}');
+  await sync();
+  assert.equal(view.datacenter("eu")?.services.instance("pay", "1")?.address, "10.0.0.8:9000");
+});

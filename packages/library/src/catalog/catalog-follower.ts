@@ -1,0 +1,154 @@
+import type { CatalogView, KeyUpdate } from "@kvorum/catalog";
+import { allowManyListeners, pause } from "@kvorum/client";
+import { keyText } from "../keys.ts";
+import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
+import { isTransient } from "../recipes/transient-errors.ts";
+import type { Store } from "../store.ts";
+import { type Change, CompactedError, UnsureProgressError, type Watch } from "../watch.ts";
+import { catalogPrefixes, loadCatalog } from "./read-catalog.ts";
+
+export interface FollowOptions {
+  /** Default: the whole catalog. The prefixes must not overlap. */
+  readonly prefixes?: readonly string[];
+  /** Loads without a quorum. Use it only with a client that has a single endpoint. */
+  readonly serializable?: boolean;
+}
+
+interface Feed {
+  readonly watch: Watch<unknown>;
+  /** The revision up to which the watch has reported every change. */
+  revision: number;
+}
+
+/** Keeps a `CatalogView` up to date with one watch per prefix. During an outage the view keeps its state. */
+export class CatalogFollower {
+  readonly view: CatalogView;
+  readonly #store: Store<unknown>;
+  readonly #options: FollowOptions;
+  readonly #waiters = new Set<{ readonly revision: number; resolve(): void }>();
+  #feeds: readonly Feed[] = [];
+  #pending: { readonly revision: number; readonly changes: readonly Change<unknown>[] }[] = [];
+  #isFlushScheduled = false;
+  #isRequestingProgress = false;
+  #revision = 0;
+
+  constructor(store: Store<unknown>, view: CatalogView, options: FollowOptions = {}) {
+    this.#store = store;
+    this.view = view;
+    this.#options = options;
+  }
+
+  /** The view includes every change up to this revision. Unrelated writes do not advance it. */
+  get revision(): number {
+    return this.#revision;
+  }
+
+  /** Follows until `signal` is aborted. Rejects on a permanent error, and can then be called again. */
+  async run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      try {
+        await this.#loadAndWatch(signal);
+      } catch (error) {
+        if (signal.aborted) return;
+        if (error instanceof CompactedError || error instanceof UnsureProgressError) continue;
+        const isCompactedRead = (error as { code?: unknown }).code === "Compacted";
+        if (!isTransient(error) && !isCompactedRead) throw error;
+        await pause(RENEWAL_RETRY_MS, signal, this.#store.ports.timers);
+      }
+    }
+  }
+
+  /** Resolves with true once the view includes `revision`, or with false if `signal` is aborted first. */
+  reaches(revision: number, signal: AbortSignal): Promise<boolean> {
+    if (this.#revision >= revision) return Promise.resolve(true);
+    if (signal.aborted) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const waiter = {
+        revision,
+        resolve: (): void => {
+          this.#waiters.delete(waiter);
+          signal.removeEventListener("abort", waiter.resolve);
+          resolve(this.#revision >= revision);
+        },
+      };
+      this.#waiters.add(waiter);
+      allowManyListeners(signal);
+      signal.addEventListener("abort", waiter.resolve);
+      this.#requestProgress();
+    });
+  }
+
+  /** A write outside a prefix produces no event, so the server must report its progress. */
+  #requestProgress(): void {
+    for (const { watch } of this.#feeds) watch.requestProgress();
+    if (this.#isRequestingProgress) return;
+    this.#isRequestingProgress = true;
+    // The server ignores the request while a watch is catching up.
+    this.#store.ports.timers.after(PROGRESS_INTERVAL_MS, () => {
+      this.#isRequestingProgress = false;
+      if (this.#waiters.size > 0 && !this.#store.closing.aborted) this.#requestProgress();
+    });
+  }
+
+  async #loadAndWatch(outer: AbortSignal): Promise<void> {
+    const { prefixes = catalogPrefixes(this.view.layout), serializable = false } = this.#options;
+    const loaded = await loadCatalog(this.#store, this.view, prefixes, {
+      signal: outer,
+      serializable,
+    });
+    this.#advance(loaded);
+    if (outer.aborted) return;
+    const stop = new AbortController();
+    allowManyListeners(outer);
+    outer.addEventListener("abort", () => stop.abort(), { signal: stop.signal });
+    this.#feeds = prefixes.map((prefix) => ({
+      watch: this.#store.watch({ prefix }, { from: loaded + 1, signal: stop.signal }),
+      revision: loaded,
+    }));
+    try {
+      await Promise.all(this.#feeds.map((feed) => this.#read(feed, stop.signal)));
+    } finally {
+      stop.abort();
+      this.#feeds = [];
+      this.#pending = [];
+    }
+  }
+
+  async #read(feed: Feed, signal: AbortSignal): Promise<void> {
+    for await (const { revision, changes } of feed.watch.revisions()) {
+      if (signal.aborted) return;
+      feed.revision = Math.max(feed.revision, revision);
+      if (changes.length > 0) this.#pending.push({ revision, changes });
+      if (this.#isFlushScheduled) continue;
+      this.#isFlushScheduled = true;
+      // A transaction that spans prefixes reaches their watches in the same event-loop iteration.
+      this.#store.ports.timers.soon(() => this.#flush());
+    }
+  }
+
+  #flush(): void {
+    this.#isFlushScheduled = false;
+    if (this.#feeds.length === 0) return;
+    const pending = this.#pending;
+    this.#pending = [];
+    if (pending.length > 0) {
+      const updates = pending.flatMap(({ changes }) => changes.flatMap(toUpdate));
+      this.view.apply(
+        updates,
+        pending.reduce((newest, { revision }) => Math.max(newest, revision), 0),
+      );
+    }
+    this.#advance(Math.min(...this.#feeds.map(({ revision }) => revision)));
+  }
+
+  #advance(revision: number): void {
+    this.#revision = revision;
+    for (const waiter of this.#waiters) if (waiter.revision <= revision) waiter.resolve();
+  }
+}
+
+function toUpdate(change: Change<unknown>): KeyUpdate[] {
+  const entry = change.type === "put" ? change.entry : null;
+  const key = keyText(change.type === "put" ? change.entry.keyBytes : change.keyBytes);
+  return key === null ? [] : [{ key, entry }];
+}

@@ -1,0 +1,88 @@
+/** Reads the catalog into a `CatalogView`. */
+
+import {
+  CATALOG_ROOT,
+  type CatalogLayout,
+  CatalogView,
+  CHECKERS_PREFIX,
+  type CheckerRecord,
+  DEFAULT_LAYOUT,
+  type KeyUpdate,
+} from "@kvorum/catalog";
+import { ClientError } from "@kvorum/client";
+import type { Entry } from "../entry.ts";
+import { keyText } from "../keys.ts";
+import { DEFAULT_PAGE_KEYS } from "../limits.ts";
+import type { CallOptions } from "../options.ts";
+import type { ReadOptions, Store } from "../store.ts";
+
+export function catalogPrefixes(layout: CatalogLayout): string[] {
+  return [CATALOG_ROOT, layout.prefix, ...layout.readPrefixes];
+}
+
+/** Returns no update for a key that is not valid UTF-8. */
+export function toUpdates(entries: readonly Entry<unknown>[]): KeyUpdate[] {
+  return entries.flatMap((entry) => {
+    const key = keyText(entry.keyBytes);
+    return key === null ? [] : [{ key, entry }];
+  });
+}
+
+/** Reads the prefixes at one revision, page by page, and returns that revision. */
+export async function loadCatalog(
+  store: Store<unknown>,
+  view: CatalogView,
+  prefixes: readonly string[],
+  options: ReadOptions = {},
+): Promise<number> {
+  const { revision } = await store.list({ prefix: prefixes[0]! }, { ...options, limit: 1 });
+  const found = new Set<string>();
+  let page: Entry<unknown>[] = [];
+  const applyPage = (): void => {
+    const updates = toUpdates(page);
+    for (const { key } of updates) found.add(key);
+    view.apply(updates, revision);
+    page = [];
+  };
+  for (const prefix of prefixes) {
+    for await (const entry of store.scan({ prefix }, { ...options, revision })) {
+      if (page.push(entry) === DEFAULT_PAGE_KEYS) applyPage();
+    }
+  }
+  applyPage();
+  view.finishLoad(found, revision);
+  return revision;
+}
+
+/** Returns a view that is not updated. With `prefixes`, it holds only that part of the catalog. */
+export async function readCatalog(
+  store: Store<unknown>,
+  layout: CatalogLayout,
+  prefixes: readonly string[] = catalogPrefixes(layout),
+  options: ReadOptions = {},
+): Promise<CatalogView> {
+  const view = new CatalogView(layout);
+  await loadCatalog(store, view, prefixes, options);
+  return view;
+}
+
+/** Returns the live checkers, or null if the caller may not read them. */
+export async function readCheckers(
+  store: Store<unknown>,
+  options: CallOptions = {},
+): Promise<CheckerRecord[] | null> {
+  const entries = await unlessDenied(store.getAll({ prefix: CHECKERS_PREFIX }, options));
+  if (entries === null) return null;
+  const view = new CatalogView(DEFAULT_LAYOUT);
+  view.apply(toUpdates(entries), 0);
+  return [...view.checkers.values()].map(({ value }) => value);
+}
+
+export async function unlessDenied<Result>(call: Promise<Result>): Promise<Result | null> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof ClientError && error.code === "PermissionDenied") return null;
+    throw error;
+  }
+}
