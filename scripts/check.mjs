@@ -135,7 +135,7 @@ const layers = {
  */
 const folderLayers = {
   member: [
-    ...["common", "disk", "log", "snapshots", "peers", "leadership", "upkeep", "reads"],
+    ...["common", "disk", "log", "snapshots", "peers", "leadership", "background", "reads"],
     ...["leases", "cluster"],
   ],
   server: [

@@ -2,7 +2,7 @@
 //
 //   node client-program.mjs kvorum|etcd3|grpc-js ENDPOINT MILLISECONDS
 //
-// prints as JSON: startMs (from the import until there is a client), firstAnswerMs (from the same
+// prints as JSON: startMs (from the import until there is a client), firstResponseMs (from the same
 // moment), getsPerSecond, putsPerSecond, memoryMb.
 
 import { performance } from "node:perf_hooks";
@@ -72,7 +72,7 @@ const start = performance.now();
 const library = await libraries[name](endpoint);
 const startMs = performance.now() - start;
 await library.get("client/0");
-const firstAnswerMs = performance.now() - start;
+const firstResponseMs = performance.now() - start;
 const put = (key) => library.put(key, VALUE);
 const get = (key) => library.get(key);
 await load(durationMs / 2, put);
@@ -81,5 +81,5 @@ await load(durationMs / 2, get);
 const getsPerSecond = await load(durationMs, get);
 const memoryMb = process.memoryUsage().rss / 1e6;
 library.close();
-const times = { startMs, firstAnswerMs };
+const times = { startMs, firstResponseMs };
 process.stdout.write(JSON.stringify({ ...times, getsPerSecond, putsPerSecond, memoryMb }));

@@ -32,7 +32,7 @@ export { BUDGET_MS, type EventLoop, type Priority, Scheduler, type Task } from "
 export { SeededRandom } from "./seeded-random.ts";
 export { formatSize } from "./size-text.ts";
 export { decodeTextFile, LineReader } from "./text-file.ts";
-export { afterAttentive, unboundedTimers } from "./timers.ts";
+export { setSuspendAwareTimeout, unboundedTimers } from "./timers.ts";
 export { withoutUrlPasswords } from "./url-passwords.ts";
 export {
   compareVersions,

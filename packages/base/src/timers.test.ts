@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Timers } from "./index.ts";
-import { afterAttentive, unboundedTimers } from "./index.ts";
+import { setSuspendAwareTimeout, unboundedTimers } from "./index.ts";
 import { FakeTime } from "./testing/index.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -39,17 +39,17 @@ test("unboundedTimers() never fires after Infinity, and cancels in any part of a
   assert.equal(time.waitingCount, 0);
 });
 
-test("afterAttentive() fires after the whole delay where the process runs", () => {
+test("setSuspendAwareTimeout() fires after the whole delay where the process runs", () => {
   const time = new FakeTime();
   let firedMs = 0;
-  afterAttentive(time, 10_000, () => (firedMs = time.monotonicMs()));
+  setSuspendAwareTimeout(time, 10_000, () => (firedMs = time.monotonicMs()));
   time.advance(9_999);
   assert.equal(firedMs, 0);
   time.advance(1);
   assert.equal(firedMs, 10_000);
 });
 
-test("afterAttentive() does not count a pause of the process", () => {
+test("setSuspendAwareTimeout() does not count a pause of the process", () => {
   const time = new FakeTime();
   let isFired = false;
   // A pause ends with all timers that are due, once each, before any input is read.
@@ -58,7 +58,7 @@ test("afterAttentive() does not count a pause of the process", () => {
     after: (delayMs, callback) => time.after(delayMs + pausedMs, callback),
     soon: (callback) => time.soon(callback),
   };
-  const deadline = afterAttentive(pausable, 10_000, () => (isFired = true));
+  const deadline = setSuspendAwareTimeout(pausable, 10_000, () => (isFired = true));
   pausedMs = 3_600_000;
   time.advance(500);
   pausedMs = 0;
@@ -71,9 +71,9 @@ test("afterAttentive() does not count a pause of the process", () => {
   deadline.cancel();
 });
 
-test("afterAttentive() cancelled never fires", () => {
+test("setSuspendAwareTimeout() cancelled never fires", () => {
   const time = new FakeTime();
-  const deadline = afterAttentive(time, 1000, () => assert.fail("the deadline fired"));
+  const deadline = setSuspendAwareTimeout(time, 1000, () => assert.fail("the deadline fired"));
   time.advance(700);
   deadline.cancel();
   time.advance(10_000);

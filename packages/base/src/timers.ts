@@ -43,7 +43,11 @@ const TURNS = 20;
  * After the process is stopped, or its host sleeps or is migrated, the remaining wait resumes. A
  * busy process always gets `TURNS` event-loop iterations.
  */
-export function afterAttentive(timers: Timers, delayMs: number, callback: () => void): TimerHandle {
+export function setSuspendAwareTimeout(
+  timers: Timers,
+  delayMs: number,
+  callback: () => void,
+): TimerHandle {
   let turnsLeft = TURNS;
   let current: TimerHandle;
   const wait = (): void => {

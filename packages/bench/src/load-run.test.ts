@@ -5,10 +5,13 @@ import { etcdserverpb } from "@kvorum/proto";
 import type { UnaryPlan } from "./load-plan.ts";
 import { LoadError, runLoad } from "./load-run.ts";
 
-type Answer = (count: number) => { status: number; body: Uint8Array } | null;
+type Responder = (count: number) => { status: number; body: Uint8Array } | null;
 
 /** A server of gRPC replies on Node's own HTTP/2; null resets the stream. */
-async function withServer(answer: Answer, body: (port: number) => Promise<void>): Promise<void> {
+async function withServer(
+  respond: Responder,
+  body: (port: number) => Promise<void>,
+): Promise<void> {
   const server = createServer();
   let count = 0;
   const sessions = new Set<ServerHttp2Session>();
@@ -17,7 +20,7 @@ async function withServer(answer: Answer, body: (port: number) => Promise<void>)
     stream.on("error", () => undefined);
     stream.resume();
     stream.on("end", () => {
-      const reply = answer(count++);
+      const reply = respond(count++);
       if (reply === null) {
         stream.close(2);
         return;

@@ -16,7 +16,7 @@ const late = new CallFailure({ status: 4, message: "context deadline exceeded", 
 
 interface Behaviour {
   /** Null: never. */
-  answerMs: number | null;
+  responseMs: number | null;
   refusal?: CallFailure | null;
   /** How often bytes come while the call is open. */
   bytesEveryMs?: number;
@@ -26,8 +26,8 @@ interface Behaviour {
 async function members(first: Behaviour, second: Behaviour) {
   const time = new FakeTime();
   const behaviours = new Map<string, Behaviour>([
-    ["a:1", { answerMs: 0 }],
-    ["b:1", { answerMs: 0 }],
+    ["a:1", { responseMs: 0 }],
+    ["b:1", { responseMs: 0 }],
   ]);
   const asked: string[] = [];
   const client = new Client({
@@ -36,17 +36,17 @@ async function members(first: Behaviour, second: Behaviour) {
       const channel = new ScriptedChannel(() => noLeader);
       channel.unary = (_path, _request, { timeoutMs }) => {
         asked.push(text);
-        const { answerMs, refusal = null, bytesEveryMs } = behaviours.get(text)!;
+        const { responseMs, refusal = null, bytesEveryMs } = behaviours.get(text)!;
         return new Promise((resolve, reject) => {
-          const answer = (): void => {
+          const respond = (): void => {
             channel.receivedCount++;
             if (refusal === null) resolve(pb.encodeRangeResponse({ count: 1 }));
             else reject(refusal);
           };
-          if (answerMs === 0) answer();
-          else if (answerMs !== null) time.after(answerMs, answer);
+          if (responseMs === 0) respond();
+          else if (responseMs !== null) time.after(responseMs, respond);
           if (timeoutMs !== null) time.after(timeoutMs, () => reject(late));
-          for (let at = bytesEveryMs ?? Infinity; at < (answerMs ?? 0); at += bytesEveryMs!) {
+          for (let at = bytesEveryMs ?? Infinity; at < (responseMs ?? 0); at += bytesEveryMs!) {
             time.after(at, () => channel.receivedCount++);
           }
         });
@@ -67,15 +67,15 @@ async function members(first: Behaviour, second: Behaviour) {
 
 test("a slow answer counts though another member refuses meanwhile", async () => {
   const { time, asked, read, behaviours } = await members(
-    { answerMs: 2_500 },
-    { answerMs: 0, refusal: noLeader },
+    { responseMs: 2_500 },
+    { responseMs: 0, refusal: noLeader },
   );
-  const answer = read();
+  const response = read();
   await time.advanceSettled(2_500);
-  assert.equal(await answer, 1);
+  assert.equal(await response, 1);
   assert.deepEqual([asked[0], asked[1]], ["a:1", "b:1"]);
   // The slow member still has its turn.
-  behaviours.set("a:1", { answerMs: 0 }).set("b:1", { answerMs: 0 });
+  behaviours.set("a:1", { responseMs: 0 }).set("b:1", { responseMs: 0 });
   asked.length = 0;
   for (let i = 0; i < 4; i++) await read();
   assert.equal(asked.filter((one) => one === "a:1").length, 2);
@@ -83,18 +83,18 @@ test("a slow answer counts though another member refuses meanwhile", async () =>
 
 test("a read goes on when the other member has a leader again and the first one is dead", async () => {
   const { time, read, behaviours } = await members(
-    { answerMs: null },
-    { answerMs: 0, refusal: noLeader },
+    { responseMs: null },
+    { responseMs: 0, refusal: noLeader },
   );
-  const answer = read();
+  const response = read();
   await time.advanceSettled(2_000);
-  behaviours.set("b:1", { answerMs: 0 });
+  behaviours.set("b:1", { responseMs: 0 });
   await time.advanceSettled(500);
-  assert.equal(await answer, 1);
+  assert.equal(await response, 1);
 });
 
 test("a read fails when both members have failed", async () => {
-  const { time, read } = await members({ answerMs: null }, { answerMs: 0, refusal: noLeader });
+  const { time, read } = await members({ responseMs: null }, { responseMs: 0, refusal: noLeader });
   const failed = assert.rejects(read(), { code: "ContextDeadlineExceeded" });
   await time.advanceSettled(5_000);
   await failed;
@@ -102,21 +102,21 @@ test("a read fails when both members have failed", async () => {
 
 test("a large answer on its way is not asked for twice", async () => {
   const { time, asked, read } = await members(
-    { answerMs: 4_000, bytesEveryMs: 100 },
-    { answerMs: 0 },
+    { responseMs: 4_000, bytesEveryMs: 100 },
+    { responseMs: 0 },
   );
-  const answer = read();
+  const response = read();
   await time.advanceSettled(4_000);
-  assert.equal(await answer, 1);
+  assert.equal(await response, 1);
   assert.deepEqual(asked, ["a:1"]);
 });
 
 test("a caller's tiny deadline says nothing about a member", async () => {
-  const { time, asked, read, behaviours } = await members({ answerMs: 20 }, { answerMs: 20 });
+  const { time, asked, read, behaviours } = await members({ responseMs: 20 }, { responseMs: 20 });
   const failed = assert.rejects(read(5), { code: "ContextDeadlineExceeded" });
   await time.advanceSettled(5);
   await failed;
-  behaviours.set("a:1", { answerMs: 0 }).set("b:1", { answerMs: 0 });
+  behaviours.set("a:1", { responseMs: 0 }).set("b:1", { responseMs: 0 });
   asked.length = 0;
   for (let i = 0; i < 4; i++) await read();
   assert.equal(asked.filter((one) => one === "a:1").length, 2);

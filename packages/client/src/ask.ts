@@ -4,7 +4,7 @@ import type { TimerHandle, Timers } from "@kvorum/base";
 import { GrpcStatus } from "@kvorum/proto";
 import { CallFailure, type Channel } from "./channel.ts";
 import type { EndpointPool } from "./endpoint-pool.ts";
-import { MAX_READ_PATIENCE_MS, READ_PATIENCE_FRACTION, REFUSED_READ_PAUSE_MS } from "./limits.ts";
+import { MAX_READ_WAIT_MS, READ_WAIT_FRACTION, REFUSED_READ_PAUSE_MS } from "./limits.ts";
 
 export type Send = (channel: Channel) => Promise<Uint8Array>;
 
@@ -12,9 +12,9 @@ export type Send = (channel: Channel) => Promise<Uint8Array>;
 export async function ask(pool: EndpointPool, channel: Channel, send: Send): Promise<Uint8Array> {
   const since = pool.mark(channel);
   try {
-    const answer = await send(channel);
+    const response = await send(channel);
     pool.answers(channel);
-    return answer;
+    return response;
   } catch (failure) {
     if (failure instanceof CallFailure && failure.status === GrpcStatus.DeadlineExceeded) {
       pool.keepsSilent(since);
@@ -42,13 +42,11 @@ export function askWithChoice(
 ): Promise<Uint8Array> {
   const { send, leftMs, timers } = options;
   const patienceMs =
-    leftMs === null
-      ? MAX_READ_PATIENCE_MS
-      : Math.min(MAX_READ_PATIENCE_MS, leftMs * READ_PATIENCE_FRACTION);
+    leftMs === null ? MAX_READ_WAIT_MS : Math.min(MAX_READ_WAIT_MS, leftMs * READ_WAIT_FRACTION);
   return new Promise((resolve, reject) => {
     let timer: TimerHandle;
     let since = pool.mark(channel);
-    let isAnswered = false;
+    let hasResponded = false;
     let isOtherAsked = false;
     let failed: { readonly failure: unknown } | null = null;
     const askOther = (): void => {
@@ -61,23 +59,23 @@ export function askWithChoice(
       }
       isOtherAsked = true;
       ask(pool, other.channel, send).then(
-        (answer) => {
+        (response) => {
           if (failed === null) pool.keepsSilent(since);
-          resolve(answer);
+          resolve(response);
         },
         () => {
           isOtherAsked = false;
           if (failed !== null) reject(failed.failure);
-          else if (!isAnswered) timer = timers.after(REFUSED_READ_PAUSE_MS, askOther);
+          else if (!hasResponded) timer = timers.after(REFUSED_READ_PAUSE_MS, askOther);
         },
       );
     };
     timer = timers.after(patienceMs, askOther);
     ask(pool, channel, send).then(
-      (answer) => {
-        isAnswered = true;
+      (response) => {
+        hasResponded = true;
         timer.cancel();
-        resolve(answer);
+        resolve(response);
       },
       (failure: unknown) => {
         failed = { failure };

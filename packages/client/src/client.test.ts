@@ -11,18 +11,18 @@ import { auth, kv } from "./methods.ts";
 import { pause } from "./pause.ts";
 import { type ScriptedCall, ScriptedChannel } from "./testing/scripted-channel.ts";
 
-type Answer = Uint8Array | CallFailure;
+type ScriptedResponse = Uint8Array | CallFailure;
 
 const failure = (status: number, message: string, isSent = true) =>
   new CallFailure({ status, message, isSent });
 const known = (code: keyof typeof errorTable) =>
   failure(errorTable[code].status, errorTable[code].text);
-const putAnswer = pb.encodePutResponse({ header: { revision: 7 } });
-const rangeAnswer = pb.encodeRangeResponse({ count: 1 });
+const putResponse = pb.encodePutResponse({ header: { revision: 7 } });
+const rangeResponse = pb.encodeRangeResponse({ count: 1 });
 
 /** A client whose endpoints all answer with the same script. */
 function scripted(
-  answer: (call: ScriptedCall, endpoint: string) => Answer,
+  respond: (call: ScriptedCall, endpoint: string) => ScriptedResponse,
   options: Partial<ClientOptions> = {},
 ) {
   const time = new FakeTime();
@@ -34,7 +34,7 @@ function scripted(
     connect: ({ text }) => {
       const channel = new ScriptedChannel((call) => {
         calls.push({ ...call, endpoint: text });
-        return answer(call, text);
+        return respond(call, text);
       });
       channels.push(channel);
       return Promise.resolve(channel);
@@ -59,7 +59,7 @@ async function rejection(promise: Promise<unknown>): Promise<ClientError> {
 }
 
 test("Client.unary() sends typed requests and decodes answers", async () => {
-  const { client, calls } = scripted(() => putAnswer);
+  const { client, calls } = scripted(() => putResponse);
   const key = new TextEncoder().encode("k");
   const response = await client.unary(kv.put, { key, lease: 9007199254740993n }, { timeoutMs: 50 });
   assert.equal(response.header?.revision, 7);
@@ -70,7 +70,7 @@ test("Client.unary() sends typed requests and decodes answers", async () => {
 });
 
 test("Client.unary() takes endpoints in turn", async () => {
-  const { client, calls } = scripted(() => rangeAnswer, { endpoints: ["a:1", "b:1", "c:1"] });
+  const { client, calls } = scripted(() => rangeResponse, { endpoints: ["a:1", "b:1", "c:1"] });
   await client.unary(kv.range, {});
   await settled();
   for (let i = 0; i < 6; i++) await client.unary(kv.range, {});
@@ -83,14 +83,14 @@ test("the first call of a client goes to a random endpoint", async () => {
   const endpoints = ["a:1", "b:1", "c:1"];
   for (const [index, endpoint] of endpoints.entries()) {
     const random = { below: () => index };
-    const { client, calls } = scripted(() => rangeAnswer, { endpoints, random });
+    const { client, calls } = scripted(() => rangeResponse, { endpoints, random });
     await client.unary(kv.range, {});
     assert.equal(calls[0]!.endpoint, endpoint);
   }
 });
 
 test("Client.unary() comes back to an endpoint that was lost while others are connected", async () => {
-  const { client, calls, channels } = scripted(() => rangeAnswer, { endpoints: ["a:1", "b:1"] });
+  const { client, calls, channels } = scripted(() => rangeResponse, { endpoints: ["a:1", "b:1"] });
   await client.unary(kv.range, {});
   await settled();
   channels[0]!.close();
@@ -105,11 +105,11 @@ test("Client.unary() comes back to an endpoint that was lost while others are co
 test("Client.unary() repeats reads while servers are unavailable", async () => {
   let left = 3;
   const { client, time, calls, failed } = scripted(() =>
-    left-- > 0 ? failure(14, "transport is closing") : rangeAnswer,
+    left-- > 0 ? failure(14, "transport is closing") : rangeResponse,
   );
-  const answer = client.unary(kv.range, {});
+  const response = client.unary(kv.range, {});
   await time.advanceSettled(1000);
-  assert.equal((await answer).count, 1);
+  assert.equal((await response).count, 1);
   assert.equal(calls.length, 4);
   assert.deepEqual(
     failed.map((attempt) => attempt.attempt),
@@ -135,11 +135,11 @@ test("Client.unary() never repeats a write that may have arrived", async () => {
 test("Client.unary() repeats a write that certainly never left", async () => {
   let left = 1;
   const { client, time, calls } = scripted(() =>
-    left-- > 0 ? failure(14, "refused", false) : putAnswer,
+    left-- > 0 ? failure(14, "refused", false) : putResponse,
   );
-  const answer = client.unary(kv.put, {});
+  const response = client.unary(kv.put, {});
   await time.advanceSettled(1000);
-  assert.equal((await answer).header?.revision, 7);
+  assert.equal((await response).header?.revision, 7);
   assert.equal(calls.length, 2);
 });
 
@@ -192,7 +192,7 @@ test("Client.unary() fails over to the endpoint that answers", async () => {
     endpoints: ["dead:1", "live:1"],
     connect: ({ text }) =>
       text === "live:1"
-        ? Promise.resolve(new ScriptedChannel(() => rangeAnswer))
+        ? Promise.resolve(new ScriptedChannel(() => rangeResponse))
         : Promise.reject(new Error("refused")),
     clock: time,
     timers: time,
@@ -202,7 +202,7 @@ test("Client.unary() fails over to the endpoint that answers", async () => {
 });
 
 test("Client.unary() connects again after the connection was lost", async () => {
-  const { client, channels } = scripted(() => rangeAnswer);
+  const { client, channels } = scripted(() => rangeResponse);
   await client.unary(kv.range, {});
   channels[0]!.close();
   await settled();
@@ -226,7 +226,7 @@ test("Client.unary() ends with its signal", async () => {
 });
 
 test("a signal that ends many calls is no leak to Node.js", async () => {
-  const { client } = scripted(() => rangeAnswer);
+  const { client } = scripted(() => rangeResponse);
   const { signal } = new AbortController();
   await client.unary(kv.range, {}, { signal });
   const stop = new AbortController();
@@ -239,7 +239,7 @@ test("a signal that ends many calls is no leak to Node.js", async () => {
 });
 
 test("Client.unary() refuses requests beyond the limit without sending them", async () => {
-  const { client, calls } = scripted(() => putAnswer, { maxRequestBytes: 100 });
+  const { client, calls } = scripted(() => putResponse, { maxRequestBytes: 100 });
   const error = await rejection(client.unary(kv.put, { value: new Uint8Array(200) }));
   assert.equal(
     error.message,
@@ -257,7 +257,7 @@ test("Client.unary() reports answers that are no message", async () => {
 test("Client.unary() logs in first and sends the token", async () => {
   const { client, calls } = scripted(
     ({ path }) =>
-      path.endsWith("Authenticate") ? pb.encodeAuthenticateResponse({ token: "t1" }) : putAnswer,
+      path.endsWith("Authenticate") ? pb.encodeAuthenticateResponse({ token: "t1" }) : putResponse,
     { credentials: { kind: "password", name: "root", password: "pw" } },
   );
   await client.unary(kv.put, {});
@@ -274,19 +274,19 @@ test("Client.unary() logs in first and sends the token", async () => {
 
 test("Client.unary() logs in again when the token is refused, and not forever", async () => {
   let tokens = 0;
-  let refusals = 1;
+  let rejections = 1;
   const { client, calls } = scripted(
     ({ path }) => {
       if (path.endsWith("Authenticate")) {
         return pb.encodeAuthenticateResponse({ token: `t${++tokens}` });
       }
-      return refusals-- > 0 ? known("InvalidAuthToken") : putAnswer;
+      return rejections-- > 0 ? known("InvalidAuthToken") : putResponse;
     },
     { credentials: { kind: "password", name: "root", password: "pw" } },
   );
   await client.unary(kv.put, {});
   assert.deepEqual(calls.at(-1)!.metadata[1], ["token", "t2"]);
-  refusals = 100;
+  rejections = 100;
   const error = await rejection(client.unary(kv.put, {}));
   assert.equal(error.code, "InvalidAuthToken");
   assert.ok(tokens <= 5, `${tokens} logins`);
@@ -294,7 +294,7 @@ test("Client.unary() logs in again when the token is refused, and not forever", 
 
 test("Client.logIn() takes a server without authentication as it is", async () => {
   const { client, calls } = scripted(
-    ({ path }) => (path.endsWith("Authenticate") ? known("AuthNotEnabled") : putAnswer),
+    ({ path }) => (path.endsWith("Authenticate") ? known("AuthNotEnabled") : putResponse),
     { credentials: { kind: "password", name: "root", password: "pw" } },
   );
   await client.logIn();
@@ -310,7 +310,7 @@ test("Client.unary() asks each endpoint once when all are learners of etcd 3.4",
   const error = await rejection(learners.client.unary(kv.range, {}));
   assert.equal(error.code, "NotSupportedForLearner");
   assert.equal(learners.calls.length, 2);
-  const mixed = scripted((_, endpoint) => (endpoint === "a:1" ? unavailable : rangeAnswer), {
+  const mixed = scripted((_, endpoint) => (endpoint === "a:1" ? unavailable : rangeResponse), {
     endpoints,
   });
   assert.equal((await mixed.client.unary(kv.range, {})).count, 1);
@@ -351,7 +351,7 @@ test("a call that users and roles change under is sent again, by a certificate's
     const { client } = scripted(
       ({ path }) => {
         if (path === auth.authenticate.path) return pb.encodeAuthenticateResponse({ token: "t" });
-        return changes-- > 0 ? known("AuthOldRevision") : putAnswer;
+        return changes-- > 0 ? known("AuthOldRevision") : putResponse;
       },
       { credentials },
     );
@@ -367,7 +367,7 @@ function connectingLater() {
     connected = resolve;
   });
   const paths: string[] = [];
-  const scene = scripted(() => rangeAnswer, {
+  const scene = scripted(() => rangeResponse, {
     credentials: { kind: "password", name: "root", password: "pw" },
     connect: async () => {
       await isConnected;
@@ -375,7 +375,7 @@ function connectingLater() {
         paths.push(path.slice(14));
         return path === auth.authenticate.path
           ? pb.encodeAuthenticateResponse({ token: "t" })
-          : rangeAnswer;
+          : rangeResponse;
       });
     },
   });
@@ -425,7 +425,7 @@ test("a login ends with the last call that waits for it, and the next call begin
 test("a login asks the next member when one does not answer", async () => {
   const { client, time, calls } = scripted(
     ({ path }, endpoint) => {
-      if (path !== auth.authenticate.path) return rangeAnswer;
+      if (path !== auth.authenticate.path) return rangeResponse;
       return endpoint === "a:1"
         ? known("ContextDeadlineExceeded")
         : pb.encodeAuthenticateResponse({ token: "t" });
@@ -436,9 +436,9 @@ test("a login asks the next member when one does not answer", async () => {
       random: { below: () => 0 },
     },
   );
-  const answer = client.unary(kv.range, {});
+  const response = client.unary(kv.range, {});
   await time.advanceSettled(1000);
-  assert.equal((await answer).count, 1);
+  assert.equal((await response).count, 1);
   assert.deepEqual(
     calls.slice(0, 2).map(({ endpoint, timeoutMs }) => [endpoint, timeoutMs]),
     [
@@ -449,14 +449,14 @@ test("a login asks the next member when one does not answer", async () => {
 });
 
 test("a connection that takes no more calls is replaced, and keeps its streams", async () => {
-  const { client, calls, channels } = scripted(() => rangeAnswer);
+  const { client, calls, channels } = scripted(() => rangeResponse);
   const stream = await client.stream(kv.rangeStream);
-  const answers = stream[Symbol.asyncIterator]();
+  const responses = stream[Symbol.asyncIterator]();
   channels[0]!.isOpen = false;
   assert.equal((await client.unary(kv.range, {}, { timeoutMs: 1000 })).count, 1);
   assert.equal(channels.length, 2);
   channels[0]!.streams[0]!.deliver(pb.encodeRangeStreamResponse({}));
-  assert.equal((await answers.next()).done, false);
+  assert.equal((await responses.next()).done, false);
   // The end of the old connection says nothing about the new one.
   channels[0]!.close();
   await settled();
@@ -465,7 +465,7 @@ test("a connection that takes no more calls is replaced, and keeps its streams",
 });
 
 test("Client.close() ends connections that take no more calls, and those to former endpoints", async () => {
-  const { client, time, channels } = scripted(() => rangeAnswer);
+  const { client, time, channels } = scripted(() => rangeResponse);
   const open = () => client.stream(kv.rangeStream);
   await open();
   channels[0]!.isOpen = false;
@@ -481,7 +481,7 @@ test("Client.close() ends connections that take no more calls, and those to form
 });
 
 test("a former endpoint loses all its connections after a while", async () => {
-  const { client, time, channels } = scripted(() => rangeAnswer);
+  const { client, time, channels } = scripted(() => rangeResponse);
   const open = () => client.stream(kv.rangeStream);
   await open();
   channels[0]!.isOpen = false;
@@ -496,23 +496,23 @@ test("a former endpoint loses all its connections after a while", async () => {
 
 test("a connection that never takes a call counts as a failed attempt", async () => {
   let dials = 0;
-  const { client, time } = scripted(() => rangeAnswer, {
+  const { client, time } = scripted(() => rangeResponse, {
     connect: () => {
-      const channel = new ScriptedChannel(() => rangeAnswer);
+      const channel = new ScriptedChannel(() => rangeResponse);
       channel.isOpen = ++dials > 3;
       return Promise.resolve(channel);
     },
   });
-  const answer = client.unary(kv.range, {});
+  const response = client.unary(kv.range, {});
   await settled();
   assert.equal(dials, 1, "the next attempt waits");
   await time.advanceSettled(1000);
-  assert.equal((await answer).count, 1);
+  assert.equal((await response).count, 1);
   assert.equal(dials, 4);
 });
 
 test("Client.stream() ends with its signal", async () => {
-  const { client, channels } = scripted(() => rangeAnswer);
+  const { client, channels } = scripted(() => rangeResponse);
   const stop = new AbortController();
   const stream = await client.stream(kv.rangeStream, { signal: stop.signal });
   const end = rejection(stream[Symbol.asyncIterator]().next());
@@ -528,9 +528,9 @@ test("Client.stream() ends with its signal", async () => {
 });
 
 test("Client.close() ends calls on their way as ClientClosed", async () => {
-  const { client } = scripted(() => rangeAnswer, {
+  const { client } = scripted(() => rangeResponse, {
     connect: () => {
-      const channel = new ScriptedChannel(() => rangeAnswer);
+      const channel = new ScriptedChannel(() => rangeResponse);
       channel.unary = () =>
         channel.closed.then(() => Promise.reject(failure(14, "transport is closing")));
       return Promise.resolve(channel);

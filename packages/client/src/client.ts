@@ -29,7 +29,7 @@ import {
 } from "./errors.ts";
 import {
   DEFAULT_MAX_REQUEST_BYTES,
-  LOGIN_ANSWER_TIMEOUT_MS,
+  LOGIN_RESPONSE_TIMEOUT_MS,
   MAX_AUTH_CHANGES_PER_CALL,
   MAX_LOGINS_PER_CALL,
   MAX_READ_ATTEMPTS,
@@ -91,7 +91,7 @@ export interface CallOptions {
 
 interface AttemptOptions extends CallOptions {
   /** Timeout for the response to each attempt. */
-  readonly answerTimeoutMs?: number;
+  readonly responseTimeoutMs?: number;
 }
 
 export interface StreamOptions extends CallOptions {
@@ -113,11 +113,11 @@ export interface MemberStream<Request, Response> extends ClientStream<Request, R
    *
    * @throws ClientError
    */
-  ask<Question, Answer>(
-    method: Method<Question, Answer>,
+  ask<Question, ScriptedResponse>(
+    method: Method<Question, ScriptedResponse>,
     question: Init<Question>,
     timeoutMs: number,
-  ): Promise<Answer>;
+  ): Promise<ScriptedResponse>;
 }
 
 export class Client {
@@ -332,11 +332,11 @@ export class Client {
     const credentials = this.#credentials;
     if (credentials?.kind !== "password") return;
     const { name, password } = credentials;
-    const options = { signal, answerTimeoutMs: LOGIN_ANSWER_TIMEOUT_MS };
+    const options = { signal, responseTimeoutMs: LOGIN_RESPONSE_TIMEOUT_MS };
     for (;;) {
       try {
-        const answer = await this.#call(auth.authenticate, { name, password }, options, null);
-        this.#token = answer.token;
+        const response = await this.#call(auth.authenticate, { name, password }, options, null);
+        this.#token = response.token;
         return;
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
@@ -373,7 +373,7 @@ export class Client {
         const send: Send = (channel) =>
           channel.unary(method.path, bytes, {
             metadata: this.#metadata(options),
-            timeoutMs: this.#remaining(deadlineMs) ?? options.answerTimeoutMs ?? null,
+            timeoutMs: this.#remaining(deadlineMs) ?? options.responseTimeoutMs ?? null,
             signal: options.signal ?? null,
           });
         const hasChoice = method.kind === "read" && this.endpoints.length > 1;
@@ -584,11 +584,11 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
     this.#stream.cancel();
   }
 
-  async ask<Question, Answer>(
-    method: Method<Question, Answer>,
+  async ask<Question, ScriptedResponse>(
+    method: Method<Question, ScriptedResponse>,
     question: Init<Question>,
     timeoutMs: number,
-  ): Promise<Answer> {
+  ): Promise<ScriptedResponse> {
     try {
       return method.decode(await this.#call(method.path, method.encode(question), timeoutMs));
     } catch (failure) {

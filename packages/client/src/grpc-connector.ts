@@ -7,7 +7,7 @@ import {
   systemClock,
   systemTimers,
 } from "@kvorum/http2";
-import { AddressBook } from "@kvorum/names";
+import { CachingResolver } from "@kvorum/names";
 import {
   CallFailure,
   type CallMetadata,
@@ -48,7 +48,7 @@ export interface ConnectorOptions {
 /** Creates a connector for one client's endpoints. */
 export function grpcConnector(options: ConnectorOptions): Connect {
   const { tls, keepaliveTimeMs, keepaliveTimeoutMs } = options;
-  const names = new AddressBook({ clock: systemClock, timers: systemTimers });
+  const names = new CachingResolver({ clock: systemClock, timers: systemTimers });
   const shared = {
     lookup: names.lookup,
     connectTimeoutMs: options.dialTimeoutMs ?? DEFAULT_DIAL_TIMEOUT_MS,

@@ -12,7 +12,7 @@ import type { TimerHandle } from "@kvorum/base";
 import { errorTable, type etcdserverpb } from "@kvorum/proto";
 import type { CallOptions, Client, ClientStream } from "./client.ts";
 import { ClientError } from "./errors.ts";
-import { STREAM_RETRY_PAUSE_MS, UNKNOWN_LEASE_LIFE_MS } from "./limits.ts";
+import { STREAM_RETRY_PAUSE_MS, UNKNOWN_LEASE_TTL_MS } from "./limits.ts";
 import { lease } from "./methods.ts";
 import { pause } from "./pause.ts";
 import { isTemporary } from "./watch.ts";
@@ -35,9 +35,9 @@ export async function keepAliveOnce(
   for (;;) {
     const leftMs = endMs === null ? null : Math.max(0, endMs - clock.monotonicMs());
     try {
-      const answer = await renewOnce(client, leaseId, { ...options, timeoutMs: leftMs });
-      if (answer !== null) {
-        if (answer.TTL > 0) return answer;
+      const response = await renewOnce(client, leaseId, { ...options, timeoutMs: leftMs });
+      if (response !== null) {
+        if (response.TTL > 0) return response;
         const entry = errorTable.LeaseNotFound;
         throw new ClientError({
           code: "LeaseNotFound",
@@ -62,7 +62,7 @@ async function renewOnce(
   const stream = await client.stream(lease.keepAlive, options);
   try {
     stream.send({ ID: leaseId });
-    for await (const answer of stream) return answer;
+    for await (const response of stream) return response;
     return null;
   } finally {
     stream.cancel();
@@ -88,7 +88,7 @@ export async function* keepAlive(
       ? client.closing
       : AbortSignal.any([options.signal, client.closing]);
   const { ttlSeconds } = options;
-  let lifeMs = ttlSeconds === undefined ? UNKNOWN_LEASE_LIFE_MS : ttlSeconds * 1000;
+  let lifeMs = ttlSeconds === undefined ? UNKNOWN_LEASE_TTL_MS : ttlSeconds * 1000;
   let aliveUntilMs = ttlSeconds === undefined ? Infinity : clock.monotonicMs() + lifeMs;
   const remainingMs = () => Math.max(0, aliveUntilMs - clock.monotonicMs());
   while (!signal.aborted && remainingMs() > 0) {
@@ -101,17 +101,17 @@ export async function* keepAlive(
         signal,
       });
       try {
-        question.ask(stream, Math.min(remainingMs(), answerLimitMs(client, lifeMs)));
-        for await (const answer of stream) {
-          if (answer.ID !== leaseId) continue;
+        question.ask(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
+        for await (const response of stream) {
+          if (response.ID !== leaseId) continue;
           question.answered();
-          if (answer.TTL <= 0) return;
-          lifeMs = answer.TTL * 1000;
+          if (response.TTL <= 0) return;
+          lifeMs = response.TTL * 1000;
           aliveUntilMs = question.askedMs + lifeMs;
-          yield answer;
+          yield response;
           await pause(lifeMs / 3, signal, timers);
           if (signal.aborted) return;
-          question.ask(stream, Math.min(remainingMs(), answerLimitMs(client, lifeMs)));
+          question.ask(stream, Math.min(remainingMs(), responseLimitMs(client, lifeMs)));
         }
       } finally {
         question.answered();
@@ -120,7 +120,7 @@ export async function* keepAlive(
     } catch (error) {
       if (signal.aborted) return;
       const isLate =
-        question.isUnanswered ||
+        question.isAwaitingResponse ||
         (error instanceof ClientError && error.code === "ContextDeadlineExceeded");
       if (!isLate && !isTemporary(error) && !client.renewsIdentity(error)) throw error;
     }
@@ -129,14 +129,14 @@ export async function* keepAlive(
 }
 
 /** Returns the response timeout. Leaving a slow member only helps if there is another endpoint. */
-function answerLimitMs(client: Client, lifeMs: number): number {
+function responseLimitMs(client: Client, lifeMs: number): number {
   return client.endpoints.length > 1 ? lifeMs / 3 : Infinity;
 }
 
 /** An in-flight renewal. Cancels its stream if no response arrives in time. */
 class Question {
   askedMs = 0;
-  isUnanswered = false;
+  isAwaitingResponse = false;
   readonly #client: Client;
   readonly #leaseId: bigint;
   #limit: TimerHandle | null = null;
@@ -152,7 +152,7 @@ class Question {
     stream.send({ ID: this.#leaseId });
     if (!Number.isFinite(limitMs)) return;
     this.#limit = timers.after(limitMs, () => {
-      this.isUnanswered = true;
+      this.isAwaitingResponse = true;
       stream.cancel();
     });
   }

@@ -43,11 +43,11 @@ export const READ_RETRY_PAUSE_MS = 25;
 
 /**
  * The fraction of its deadline that a read waits for one member before it is also sent to another.
- * MAX_READ_PATIENCE_MS caps the wait and also applies to reads without a deadline. A read is not
+ * MAX_READ_WAIT_MS caps the wait and also applies to reads without a deadline. A read is not
  * hedged while the member is sending bytes.
  */
-export const READ_PATIENCE_FRACTION = 1 / 3;
-export const MAX_READ_PATIENCE_MS = 5000;
+export const READ_WAIT_FRACTION = 1 / 3;
+export const MAX_READ_WAIT_MS = 5000;
 
 /** Delay before hedging a read again after the second member rejected it. */
 export const REFUSED_READ_PAUSE_MS = 250;
@@ -80,7 +80,7 @@ export const MAX_LOGINS_PER_CALL = 2;
  * How long a login waits for a member's response before trying the next member. Password checks are
  * deliberately slow, and many clients may log in concurrently.
  */
-export const LOGIN_ANSWER_TIMEOUT_MS = 30_000;
+export const LOGIN_RESPONSE_TIMEOUT_MS = 30_000;
 
 /**
  * Maximum responses queued for the consumer, per watch. If one watch's queue is full, the client
@@ -103,7 +103,7 @@ export const VERSION_TIMEOUT_MS = 2000;
 /**
  * The TTL assumed while waiting for the first renewal response, if the caller did not supply one.
  */
-export const UNKNOWN_LEASE_LIFE_MS = 15_000;
+export const UNKNOWN_LEASE_TTL_MS = 15_000;
 
 /**
  * Timeout for leaving a lock or election queue. If it expires, the key is removed with the lease.

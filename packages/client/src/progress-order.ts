@@ -9,7 +9,7 @@ const FIRST_ORDERLY_PATCH: { readonly [minor: string]: number } = { "3.4": 25, "
 const LAST_UNORDERLY_MINOR = 5;
 
 /** @param version - the version as members report it, such as `3.5.7` */
-export function tellsProgressInOrder(version: string): boolean {
+export function reportsProgressInOrder(version: string): boolean {
   const match = /^(\d+)\.(\d+)\.(\d+)(-?)/.exec(version);
   if (match === null) return false;
   const [major, minor, patch] = match.slice(1, 4).map(Number) as [number, number, number];

@@ -376,8 +376,8 @@ test("a watch that is refused for a token that cannot be renewed leaves the othe
   await settled();
   stream.deliver(created(0n));
   const cancelReason = "rpc error: code = Unauthenticated desc = etcdserver: invalid auth token";
-  const refusal = { watchId: -1n, created: true, canceled: true, cancelReason };
-  stream.deliver(pb.encodeWatchResponse(refusal));
+  const rejection = { watchId: -1n, created: true, canceled: true, cancelReason };
+  stream.deliver(pb.encodeWatchResponse(rejection));
   stream.deliver(event(6));
   assert.equal((await take(refused, 1))[0]!.cancelReason, cancelReason);
   assert.equal((await take(served, 1))[0]!.events[0]!.kv?.modRevision, 6);

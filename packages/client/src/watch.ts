@@ -27,7 +27,7 @@ import {
 } from "./limits.ts";
 import { maintenance, watchMethod } from "./methods.ts";
 import { pause } from "./pause.ts";
-import { tellsProgressInOrder } from "./progress-order.ts";
+import { reportsProgressInOrder } from "./progress-order.ts";
 
 export type WatchResponse = etcdserverpb.WatchResponse;
 export type WatchRequest = Init<Omit<etcdserverpb.WatchCreateRequest, "watchId" | "fragment">>;
@@ -252,11 +252,11 @@ export class WatchConnection {
    * watches resume with that token. Otherwise only this watch stops, and the others are unaffected.
    */
   #checkIdentity(state: WatchState, { cancelReason }: WatchResponse): void {
-    const refusal = identityErrors.find((error) => cancelReason.endsWith(error.description));
-    if (refusal === undefined || state.refusalsCount >= MAX_WATCH_REFUSALS) return;
-    if (!this.#client.renewsIdentity(refusal)) return;
+    const rejection = identityErrors.find((error) => cancelReason.endsWith(error.description));
+    if (rejection === undefined || state.refusalsCount >= MAX_WATCH_REFUSALS) return;
+    if (!this.#client.renewsIdentity(rejection)) return;
     state.refusalsCount++;
-    throw refusal;
+    throw rejection;
   }
 
   #mayLeaderCome(error: unknown): boolean {
@@ -401,7 +401,7 @@ class WatchState implements Watch {
 async function hasProgressInOrder(stream: WireStream): Promise<boolean | null> {
   try {
     const { version } = await stream.ask(maintenance.status, {}, VERSION_TIMEOUT_MS);
-    return tellsProgressInOrder(version);
+    return reportsProgressInOrder(version);
   } catch (error) {
     if (!(error instanceof ClientError)) throw error;
     // Only releases that report progress in order restrict Status to users with the root role.

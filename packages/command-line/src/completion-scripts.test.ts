@@ -6,7 +6,7 @@ import { completionScripts } from "./completion-scripts.ts";
 const hasBash = spawnSync("bash", ["--version"]).status === 0;
 
 /** What bash offers where `etcdctl __complete` answers this, and the words that it was asked with. */
-function offered(words: readonly string[], line: string, answer: string): string[] {
+function offered(words: readonly string[], line: string, response: string): string[] {
   const script = `${completionScripts.get("bash")!}
 etcdctl() { printf '<%s>' "\${@:2}" >&3; printf '%s' "$ANSWER"; }
 compopt() { echo "compopt $*"; }
@@ -15,7 +15,7 @@ COMP_CWORD=$(($# - 1))
 exec 3>&1
 __etcdctl_complete
 printf '\n%s' "\${COMPREPLY[@]}"`;
-  const env = { ...process.env, ANSWER: answer, COMP_LINE: line };
+  const env = { ...process.env, ANSWER: response, COMP_LINE: line };
   const { stdout } = spawnSync("bash", ["-c", script, "bash", ...words], { encoding: "utf8", env });
   return stdout.trim().split("\n");
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { Command } from "./command.ts";
-import { completionAnswer } from "./completion.ts";
+import { completionResponse } from "./completion.ts";
 import { bool, text } from "./flag-kinds.ts";
 
 const format = { ...text("write-out", "format"), shorthand: "w", choices: ["json", "simple"] };
@@ -15,7 +15,7 @@ const root: Command = {
   ],
 };
 
-test("completionAnswer() offers commands, flags and what may be their values", () => {
+test("completionResponse() offers commands, flags and what may be their values", () => {
   for (const [line, expected] of [
     ["", ["get\tGets", "script\tPrints", ":4"]],
     ["--cert x g", ["get\tGets", ":4"]],
@@ -31,7 +31,7 @@ test("completionAnswer() offers commands, flags and what may be their values", (
     ["script ", ["bash", "zsh", ":4"]],
     ["script bash ", [":0"]],
   ] as const) {
-    const answer = completionAnswer(root, line.split(" "), [format, text("cert", "file")]);
-    assert.equal(answer, `${expected.join("\n")}\n`, line);
+    const response = completionResponse(root, line.split(" "), [format, text("cert", "file")]);
+    assert.equal(response, `${expected.join("\n")}\n`, line);
   }
 });

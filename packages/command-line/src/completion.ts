@@ -16,7 +16,7 @@ const NO_FILES = 4;
 type Candidate = readonly [word: string, description: string];
 
 /** @param globalFlags - the flags that every command accepts */
-export function completionAnswer(
+export function completionResponse(
   root: Command,
   words: readonly string[],
   globalFlags: readonly FlagSpec[],
@@ -32,34 +32,34 @@ export function completionAnswer(
   const command = path[path.length - 1]!;
   const flags = [...(command.flags ?? []), ...groupFlags(path), ...globalFlags, helpFlag];
 
-  if (before.includes("--")) return answer([], "", FILES);
+  if (before.includes("--")) return respond([], "", FILES);
   const glued = /^(--?[^=]+)=(.*)$/s.exec(current);
   if (glued !== null || awaitsValue(before, flags)) {
     const [name, value] = glued === null ? [before[before.length - 1]!, current] : glued.slice(1);
     const flag = flags.find((one) => name === `--${one.name}` || name === `-${one.shorthand}`);
-    return answer(undescribed(flag?.choices), value!, flag?.choices ? NO_FILES : FILES);
+    return respond(undescribed(flag?.choices), value!, flag?.choices ? NO_FILES : FILES);
   }
   if (current.startsWith("-")) {
-    return answer(
+    return respond(
       flags.map(({ name, usage }) => [`--${name}`, usage]),
       current,
       NO_FILES,
     );
   }
   if (command.choices !== undefined && others.length === 0) {
-    return answer(undescribed(command.choices), current, NO_FILES);
+    return respond(undescribed(command.choices), current, NO_FILES);
   }
   const subcommands = (command.subcommands ?? [])
     .filter(({ isHidden }) => isHidden !== true)
     .map(({ name, summary }) => [name, summary] as const);
-  return answer(subcommands, current, command.subcommands === undefined ? FILES : NO_FILES);
+  return respond(subcommands, current, command.subcommands === undefined ? FILES : NO_FILES);
 }
 
 function undescribed(words: readonly string[] = []): Candidate[] {
   return words.map((word) => [word, ""]);
 }
 
-function answer(candidates: readonly Candidate[], start: string, directive: number): string {
+function respond(candidates: readonly Candidate[], start: string, directive: number): string {
   const lines = candidates
     .filter(([word]) => word.startsWith(start))
     .map(([word, description]) => (description === "" ? word : `${word}\t${description}`));

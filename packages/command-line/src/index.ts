@@ -6,7 +6,7 @@
 export { formatSize } from "@kvorum/base";
 export type { Command, CommandCall, Run } from "./command.ts";
 export { findCommand, firstPositional, type Lookup, suggestions } from "./command-lookup.ts";
-export { completionAnswer } from "./completion.ts";
+export { completionResponse } from "./completion.ts";
 export { completionScripts } from "./completion-scripts.ts";
 export { dispatch, type Tool } from "./dispatch.ts";
 export {

@@ -52,19 +52,19 @@ export function jsonMessage(
 }
 
 /** Like jsonMessage(), but returns chunks, because a string is limited to half a gigabyte. */
-export function jsonPieces(
+export function jsonChunks(
   descriptor: MessageDescriptor,
   message: object,
   options: JsonOptions = NO_OPTIONS,
 ): string[] {
-  const pieces: string[] = [];
-  for (const member of membersInPieces(descriptor, message, options)) {
-    pieces.push(pieces.length === 0 ? "{" : ",");
-    for (const piece of member) pieces.push(piece);
+  const chunks: string[] = [];
+  for (const member of membersInChunks(descriptor, message, options)) {
+    chunks.push(chunks.length === 0 ? "{" : ",");
+    for (const chunk of member) chunks.push(chunk);
   }
-  if (pieces.length === 0) pieces.push("{");
-  pieces.push("}");
-  return pieces;
+  if (chunks.length === 0) chunks.push("{");
+  chunks.push("}");
+  return chunks;
 }
 
 /** Returns the JSON members of a message, for objects that embed the message. */
@@ -73,11 +73,11 @@ export function jsonMembers(
   message: object,
   options: JsonOptions = NO_OPTIONS,
 ): string[] {
-  return membersInPieces(descriptor, message, options).map((pieces) => pieces.join(""));
+  return membersInChunks(descriptor, message, options).map((chunks) => chunks.join(""));
 }
 
 /** Returns the chunks of each JSON member. A repeated field has one chunk per item. */
-function membersInPieces(
+function membersInChunks(
   descriptor: MessageDescriptor,
   message: object,
   options: JsonOptions,
@@ -89,12 +89,12 @@ function membersInPieces(
     if (isLeftOut(field, value)) continue;
     const name = `${jsonString(field.name)}:`;
     if (field.repeated) {
-      const pieces = [`${name}[`];
+      const chunks = [`${name}[`];
       for (const item of value as readonly unknown[]) {
-        pieces.push(`${pieces.length === 1 ? "" : ","}${jsonValue(field, item, options)}`);
+        chunks.push(`${chunks.length === 1 ? "" : ","}${jsonValue(field, item, options)}`);
       }
-      pieces.push("]");
-      members.push(pieces);
+      chunks.push("]");
+      members.push(chunks);
       continue;
     }
     const member = name + jsonValue(field, value, options);

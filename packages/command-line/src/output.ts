@@ -7,7 +7,7 @@
 import { concatBytes, utf8ToBytes } from "@kvorum/base";
 import type { MessageDescriptor } from "@kvorum/proto";
 import { badFeature } from "./exit.ts";
-import { type JsonOptions, jsonPieces } from "./json-text.ts";
+import { type JsonOptions, jsonChunks } from "./json-text.ts";
 import { type Cell, tableText } from "./table.ts";
 
 export const OUTPUT_FORMATS = ["simple", "json", "fields", "table", "protobuf"] as const;
@@ -58,7 +58,7 @@ export function messageRendering(
     simple: parts.simple,
     fields: parts.fields,
     table: parts.table ?? null,
-    json: () => jsonPieces(descriptor, message, parts.jsonOptions),
+    json: () => jsonChunks(descriptor, message, parts.jsonOptions),
     protobuf: () => descriptor.encode(message),
   };
 }
@@ -100,8 +100,8 @@ const ENCODED_CHARS = 64 * 1024;
 function joinedTexts(texts: readonly string[]): Uint8Array {
   const parts: Uint8Array[] = [];
   let text = "";
-  for (const piece of texts) {
-    text += piece;
+  for (const chunk of texts) {
+    text += chunk;
     if (text.length < ENCODED_CHARS) continue;
     parts.push(utf8ToBytes(text));
     text = "";

@@ -9,7 +9,7 @@ import { checkArgument, checkOptions, must, type Schema } from "@kvorum/base/opt
 import { decideStart, type ServerConfig, StartRefused } from "@kvorum/server";
 import type { LogSink } from "@kvorum/telemetry";
 import { startWithDiscovery } from "./discovery/start.ts";
-import { processSurroundings } from "./process/surroundings.ts";
+import { processEnvironment } from "./process/environment.ts";
 
 /** Options for `startMember()`. */
 export interface EmbeddedMemberOptions {
@@ -59,7 +59,7 @@ export async function startMember(options: EmbeddedMemberOptions = {}): Promise<
   const output = new StartLog(options.log ?? (() => undefined));
   const flags = Object.entries(options.flags ?? {}).map(([name, value]) => `--${name}=${value}`);
   const decision = decideStart({
-    ...processSurroundings(),
+    ...processEnvironment(),
     argv: ["etcd", ...flags],
     environment: {},
     writeStdout: (text) => output.write(text),

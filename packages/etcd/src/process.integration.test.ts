@@ -39,10 +39,10 @@ test("a member opens no debugger on SIGUSR1, and its log has the mode of the cal
     ...["--initial-cluster", `default=${peer}`],
   ];
   const preloaded = join(directory, "preloaded.cjs");
-  const told = join(directory, "told");
+  const reported = join(directory, "told");
   writeFileSync(
     preloaded,
-    `process.on("SIGTERM", () => require("node:fs").writeFileSync(${JSON.stringify(told)}, ""));`,
+    `process.on("SIGTERM", () => require("node:fs").writeFileSync(${JSON.stringify(reported)}, ""));`,
   );
   const child = spawn("sh", ["-c", 'umask 022; exec "$0" "$@"', command, ...flags], {
     env: { ...process.env, NODE_OPTIONS: `--require=${preloaded}` },
@@ -60,7 +60,7 @@ test("a member opens no debugger on SIGUSR1, and its log has the mode of the cal
   child.kill("SIGTERM");
   assert.deepEqual(await once(child, "close"), [null, "SIGTERM"]);
   assert.equal(output, "");
-  assert.ok(existsSync(told), "a preloaded module was not told of the signal");
+  assert.ok(existsSync(reported), "a preloaded module was not told of the signal");
 });
 
 test("a help text that nobody reads ends the command without a word", async () => {

@@ -44,9 +44,9 @@ import {
 import type {
   Founding,
   Member,
+  MemberEnvironment,
   MemberEvents,
   MemberSettings,
-  MemberWorld,
   PasswordAlgorithm,
   ServerMetrics,
   ServiceOptions,
@@ -159,7 +159,7 @@ test("every value that the first release exported is still there", () => {
 
 /** Types need no run: that this compiles is the test. */
 export type ReleasedTypes = [
-  ...[Founding, MemberEvents, MemberSettings, MemberWorld, PasswordAlgorithm],
+  ...[Founding, MemberEvents, MemberSettings, MemberEnvironment, PasswordAlgorithm],
   ...[ServerMetrics, ServiceOptions, Services],
   ...[client.CallMetadata, client.Channel, client.ChannelStream, client.Connect],
   ...[client.ClientStream<unknown, unknown>, client.Credentials, client.FailedAttempt],

@@ -19,11 +19,11 @@ import { corruptionAdvice } from "./corruption-advice.ts";
 import { startWithDiscovery } from "./discovery/start.ts";
 import type { SurplusMember } from "./discovery/url-members.ts";
 import { optimiseEarly } from "./process/compilation.ts";
+import { processEnvironment } from "./process/environment.ts";
 import { collectStartGarbage } from "./process/first-collection.ts";
 import { applyNiceness } from "./process/priority.ts";
 import { standardStreams } from "./process/standard-streams.ts";
 import { describeStartupFailure } from "./process/startup-failure.ts";
-import { processSurroundings } from "./process/surroundings.ts";
 import { shortenSlicesWhenBusy } from "./process/time-slice.ts";
 
 /**
@@ -42,7 +42,7 @@ export function serve(
   { logFileMode }: { readonly logFileMode: number },
 ): void {
   const decision = decideStart({
-    ...processSurroundings(),
+    ...processEnvironment(),
     argv: ["etcd", ...args],
     environment: process.env,
     logFileMode,

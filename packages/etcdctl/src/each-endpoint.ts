@@ -9,7 +9,7 @@ import type { Session } from "./session.ts";
  *
  * @throws CommandError for a wrong password, which no endpoint would take.
  */
-export async function askEach(
+export async function queryEach(
   session: Session,
   endpoints: readonly string[],
   work: {

@@ -9,7 +9,7 @@ import { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import {
   type CertificateFiles,
-  OpensslAuthority,
+  OpensslCa,
   replacePair,
   skipWithout,
   TemporaryDirectory,
@@ -24,11 +24,11 @@ test("a command that goes on shows the certificate that took the place of its fi
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "etcdctl-renewal" });
   using elsewhere = TemporaryDirectory.create({ name: "etcdctl-stranger" });
-  const authority = new OpensslAuthority(directory.path);
-  const issue = (from: OpensslAuthority, name: string): CertificateFiles =>
+  const authority = new OpensslCa(directory.path);
+  const issue = (from: OpensslCa, name: string): CertificateFiles =>
     from.issue({ name, commonName: name, alternativeNames: "IP:127.0.0.1" });
   const [server, renewed] = [issue(authority, "server"), issue(authority, "renewed")];
-  const pair = issue(new OpensslAuthority(elsewhere.path), "first");
+  const pair = issue(new OpensslCa(elsewhere.path), "first");
 
   const routes = new GrpcRoutes();
   routes.unary("/etcdserverpb.Lease/LeaseLeases", (_message, call) =>
@@ -64,7 +64,7 @@ test("certificates stay in use while one of their files is away", {
   skip: skipWithout("openssl"),
 }, () => {
   using directory = TemporaryDirectory.create({ name: "etcdctl-half-renewed" });
-  const authority = new OpensslAuthority(directory.path);
+  const authority = new OpensslCa(directory.path);
   const { cert, key } = authority.issue({
     name: "client",
     commonName: "client",
@@ -82,7 +82,7 @@ test("a CA file that is a pipe is read only once", {
   using directory = TemporaryDirectory.create({ name: "etcdctl-pipe" });
   const pipe = join(directory.path, "pipe");
   execFileSync("mkfifo", [pipe]);
-  const { cert } = new OpensslAuthority(directory.path);
+  const { cert } = new OpensslCa(directory.path);
   const writer = spawn("sh", ["-c", 'cat "$1" > "$0"; : > "$0"', pipe, cert], { stdio: "ignore" });
   try {
     const read = readTlsSettings({ ...plain, files: ["", "", pipe] })!;

@@ -397,12 +397,12 @@ function showSettings(call: CommandCall): void {
 export async function clusterEndpoints(session: Session): Promise<readonly string[]> {
   try {
     const client = await session.client();
-    const answer = await client.unary(
+    const response = await client.unary(
       cluster.memberList,
       { linearizable: true },
       { timeoutMs: session.commandTimeoutMs },
     );
-    return answer.members.flatMap((member) => member.clientURLs);
+    return response.members.flatMap((member) => member.clientURLs);
   } catch (error) {
     if (!(error instanceof ClientError) && !(error instanceof CommandError)) throw error;
     throw new CommandError(

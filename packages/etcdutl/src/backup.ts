@@ -7,7 +7,7 @@
 import { randomBytes } from "node:crypto";
 import { systemTimers } from "@kvorum/http2";
 import { NodeFileSystem } from "@kvorum/storage";
-import { foreseen } from "./commands/foreseen.ts";
+import { foreseen } from "./commands/expected-errors.ts";
 import { handBack } from "./hand-back/hand-back.ts";
 import { Release } from "./hand-back/release.ts";
 

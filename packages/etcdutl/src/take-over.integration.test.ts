@@ -198,11 +198,11 @@ test("data of the v2 API come along, from the log as from a snapshot", {
   await withCluster({ programs: [go!], flags }, async (cluster) => {
     const [member] = cluster.members as [ClusterMember];
     const owner = new DataOwner(member);
-    const answer = await fetch(`${member.clientUrl}/v2/keys/old`, {
+    const response = await fetch(`${member.clientUrl}/v2/keys/old`, {
       method: "PUT",
       body: new URLSearchParams({ value: "data" }),
     });
-    assert.equal(answer.status, 201);
+    assert.equal(response.status, 201);
     const value = async (): Promise<string> => {
       const read = await fetch(`${member.clientUrl}/v2/keys/old`);
       return ((await read.json()) as { node: { value: string } }).node.value;

@@ -213,8 +213,8 @@ test("onApplied reports each entry in order, and a failing listener does not sto
   const seen: { index: number; revision: number | undefined }[] = [];
   const { etcd, host } = await startWithHost(t, (given) => {
     given.onApplied(() => assert.fail("a bug in the listener"));
-    given.onApplied(({ Index }, { answer }) =>
-      seen.push({ index: Index, revision: answer?.revision }),
+    given.onApplied(({ Index }, { response }) =>
+      seen.push({ index: Index, revision: response?.revision }),
     );
   });
   await etcd.put("a", "1");

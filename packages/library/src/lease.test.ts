@@ -73,12 +73,12 @@ test("a write to a silent member fails and is not repeated; the next ones go els
 test("a lease is released though the member goes away with the answer", async () => {
   const etcd = new SmallEtcd();
   const lease = await etcd.connect().store.lease(9);
-  let answers = 0;
-  etcd.onAnswer = () => {
-    if (++answers === 1) throw new CallFailure({ status: 14, message: "closing", isSent: true });
+  let responses = 0;
+  etcd.onResponse = () => {
+    if (++responses === 1) throw new CallFailure({ status: 14, message: "closing", isSent: true });
   };
   await lease.release();
-  assert.deepEqual([etcd.leases.size, answers], [0, 1]);
+  assert.deepEqual([etcd.leases.size, responses], [0, 1]);
 });
 
 test("leases that have ended leave nothing behind on their client", async (t) => {

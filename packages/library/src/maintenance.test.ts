@@ -27,14 +27,14 @@ test("a snapshot that logs in again has no more time than it was given", async (
         stream: (_path, { timeoutMs }) => {
           limits.push(timeoutMs);
           const stream = new SmallStream();
-          const refusal = new CallFailure({ status, message: text, isSent: true });
-          time.after(300, () => stream.end(refusal));
+          const rejection = new CallFailure({ status, message: text, isSent: true });
+          time.after(300, () => stream.end(rejection));
           return stream;
         },
       }),
   });
-  const pieces = new Maintenance(client).snapshot({ timeoutMs: 1_000 });
-  const end = assert.rejects(pieces.next(), { code: "InvalidAuthToken" });
+  const chunks = new Maintenance(client).snapshot({ timeoutMs: 1_000 });
+  const end = assert.rejects(chunks.next(), { code: "InvalidAuthToken" });
   await time.advanceSettled(2_000);
   await end;
   assert.deepEqual(limits, [1_000, 700, 400]);

@@ -6,13 +6,13 @@ test("a serializable scan goes on where a member is behind the first page's", as
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   for (const key of ["a", "b", "c"]) await store.put(key, "");
-  let asked = 0;
+  let requested = 0;
   etcd.onCall = () => {
-    if (++asked === 2) throw refusal("FutureRev");
+    if (++requested === 2) throw refusal("FutureRev");
   };
   const keys: string[] = [];
   for await (const { key } of store.scan({}, { serializable: true, pageSize: 1 })) keys.push(key);
-  assert.deepEqual([keys, asked], [["a", "b", "c"], 4]);
+  assert.deepEqual([keys, requested], [["a", "b", "c"], 4]);
   etcd.onCall = () => {
     throw refusal("FutureRev");
   };

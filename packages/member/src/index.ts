@@ -1,7 +1,7 @@
 /** A single replica, hosted by the server's listeners and services or by the simulator. */
 
 export { OutdatedRelease } from "./cluster/cluster-version.ts";
-export { MemberRemoved } from "./cluster/departure.ts";
+export { MemberRemoved } from "./cluster/self-removal.ts";
 export { type EntryPhases, EntryTimes } from "./common/entry-times.ts";
 export type {
   KeyspaceSettled,
@@ -21,8 +21,8 @@ export {
   CLUSTER_VERSION,
   DEFAULT_QUOTA_BYTES,
   type MemberDirectories,
+  type MemberEnvironment,
   type MemberSettings,
-  type MemberWorld,
   SERVER_VERSION,
 } from "./common/member-options.ts";
 export type { FetchRequest, FetchResult, RecordReaders } from "./common/record-readers.ts";

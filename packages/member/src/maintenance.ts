@@ -1,12 +1,12 @@
 /** Maintenance operations on a member's stored state, for operators and client-facing services. */
 
+import type { BackgroundTasks } from "./background/background-tasks.ts";
 import type { ClusterDuties } from "./cluster/cluster-duties.ts";
-import type { MemberWorld } from "./common/member-options.ts";
+import type { MemberEnvironment } from "./common/member-options.ts";
 import { type ExportedDatabase, exportDatabase } from "./disk/database-export.ts";
 import { defragment } from "./disk/defragmentation.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { FileJobs } from "./disk/file-jobs.ts";
-import type { Upkeep } from "./upkeep/upkeep.ts";
 
 export interface Maintenance {
   /** Whether a write of this cost fits the quota. If not, proposes the NOSPACE alarm. */
@@ -30,9 +30,9 @@ export interface Maintenance {
 export interface StateMaintenanceOptions {
   readonly disk: Disk;
   readonly files: FileJobs;
-  readonly upkeep: Upkeep;
+  readonly upkeep: BackgroundTasks;
   readonly duties: ClusterDuties;
-  readonly world: MemberWorld;
+  readonly world: MemberEnvironment;
 }
 
 export class StateMaintenance implements Maintenance {

@@ -1,6 +1,6 @@
 /**
  * The lifecycle of a member: its on-disk state, its raft node and the loop between them. See
- * interfaces.ts for its API, parts.ts for its assembly, and reactions.ts for the handling of raft's
+ * interfaces.ts for its API, parts.ts for its assembly, and raft-event-handler.ts for the handling of raft's
  * effects.
  *
  * `open` reads the disk, `start` runs the loop and publishes the member, and `stop` shuts it down.
@@ -12,6 +12,7 @@ import { RequestError } from "@kvorum/proto";
 import type { RawNode } from "@kvorum/raft";
 import type { Store } from "@kvorum/store";
 import type { LoopHolds } from "@kvorum/telemetry";
+import type { SlicedJobs } from "./background/sliced-jobs.ts";
 import { Failure } from "./common/failure.ts";
 import type {
   KeyspaceWriting,
@@ -25,8 +26,8 @@ import {
   type Bootstrap,
   DEFAULT_QUOTA_BYTES,
   type MemberDirectories,
+  type MemberEnvironment,
   type MemberSettings,
-  type MemberWorld,
 } from "./common/member-options.ts";
 import { prepareData } from "./disk/data-preparation.ts";
 import { type Disk, openDisk } from "./disk/disk.ts";
@@ -35,9 +36,8 @@ import type { AppliedLog } from "./log/applied-log.ts";
 import type { Maintenance } from "./maintenance.ts";
 import { createParts, type MemberParts } from "./parts.ts";
 import type { AppendStatistics } from "./peers/append-statistics.ts";
-import { Reactions } from "./reactions.ts";
+import { RaftEventHandler } from "./raft-event-handler.ts";
 import type { LargeReads } from "./reads/large-reads.ts";
-import type { SlicedJobs } from "./upkeep/sliced-jobs.ts";
 
 export interface MemberEvents {
   /** The member was permanently removed from the cluster and must stop. Called at most once. */
@@ -79,7 +79,7 @@ export class Member {
 
   readonly #bootstrap: Bootstrap | null;
   readonly #parts: MemberParts;
-  readonly #reactions: Reactions;
+  readonly #reactions: RaftEventHandler;
   /** Settles when startup completes or fails. */
   readonly #started: Promise<void>;
 
@@ -91,7 +91,7 @@ export class Member {
   static async open(
     settings: MemberSettings,
     directories: MemberDirectories,
-    world: MemberWorld,
+    world: MemberEnvironment,
     bootstrap: Bootstrap | null,
     events: MemberEvents,
   ): Promise<Member> {
@@ -104,7 +104,7 @@ export class Member {
   private constructor(options: {
     readonly settings: MemberSettings;
     readonly disk: Disk;
-    readonly world: MemberWorld;
+    readonly world: MemberEnvironment;
     readonly bootstrap: Bootstrap | null;
     readonly events: MemberEvents;
     readonly failure: Failure;
@@ -147,7 +147,7 @@ export class Member {
     this.appliedLog = parts.appliedLog;
     this.appends = parts.appends;
     this.loopHolds = parts.loopHolds;
-    this.#reactions = new Reactions(parts, world.metrics);
+    this.#reactions = new RaftEventHandler(parts, world.metrics);
     parts.loop.attach(this.#reactions);
     failure.listen((error) => {
       this.#endAtOnce();

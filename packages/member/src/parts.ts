@@ -9,16 +9,19 @@ import type { PeerTransport } from "@kvorum/peer";
 import type { RawNode } from "@kvorum/raft";
 import type { Store } from "@kvorum/store";
 import { type Logger, LoopHolds } from "@kvorum/telemetry";
+import { BackgroundTasks } from "./background/background-tasks.ts";
+import { IndexCheckpoints } from "./background/index-checkpoints.ts";
+import { SlicedJobs } from "./background/sliced-jobs.ts";
 import { AbsentVoter } from "./cluster/absent-voter.ts";
 import { ClusterDuties } from "./cluster/cluster-duties.ts";
-import { Departure, type MemberRemoved } from "./cluster/departure.ts";
 import { KeyspaceAdmission } from "./cluster/keyspace-admission.ts";
 import { KeyspaceProposals } from "./cluster/keyspace-proposals.ts";
 import { MembershipChanges } from "./cluster/membership-changes.ts";
 import { Promotions } from "./cluster/promotions.ts";
+import { type MemberRemoved, SelfRemoval } from "./cluster/self-removal.ts";
 import type { Failure } from "./common/failure.ts";
 import { flowLimits, REQUEST_TIMEOUT_BASE_MS } from "./common/limits.ts";
-import type { MemberSettings, MemberWorld } from "./common/member-options.ts";
+import type { MemberEnvironment, MemberSettings } from "./common/member-options.ts";
 import type { Disk } from "./disk/disk.ts";
 import { FileJobs } from "./disk/file-jobs.ts";
 import { StoreReplacement } from "./disk/store-replacement.ts";
@@ -48,14 +51,11 @@ import { createRaftNode } from "./raft-node.ts";
 import { LargeReads } from "./reads/large-reads.ts";
 import { IncomingSnapshots } from "./snapshots/incoming-snapshots.ts";
 import { OutgoingSnapshots } from "./snapshots/outgoing-snapshots.ts";
-import { IndexCheckpoints } from "./upkeep/index-checkpoints.ts";
-import { SlicedJobs } from "./upkeep/sliced-jobs.ts";
-import { Upkeep } from "./upkeep/upkeep.ts";
 
 export interface MemberFoundation {
   readonly settings: MemberSettings;
   readonly disk: Disk;
-  readonly world: MemberWorld;
+  readonly world: MemberEnvironment;
   readonly failure: Failure;
   /** Called once the member's attributes are published and it may serve clients. */
   readonly published: () => void;
@@ -103,7 +103,7 @@ interface Replication {
   readonly jobs: SlicedJobs;
   readonly files: FileJobs;
   readonly checkpoints: IndexCheckpoints;
-  readonly departure: Departure;
+  readonly departure: SelfRemoval;
   readonly incoming: IncomingSnapshots;
   readonly outgoing: OutgoingSnapshots;
   readonly transport: PeerTransport;
@@ -156,7 +156,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
   });
   const files = new FileJobs();
   const checkpoints = new IndexCheckpoints({ store, jobs, failed });
-  const departure = new Departure({ id, timers, logger, removed });
+  const departure = new SelfRemoval({ id, timers, logger, removed });
   const incoming = new IncomingSnapshots({ disk, files, loop, engine, logger, clock, metrics });
   const outgoing = new OutgoingSnapshots({
     disk,
@@ -349,7 +349,7 @@ function createRequests(
 interface Duties {
   readonly appliedLog: AppliedLog;
   readonly applyTiming: ApplyTiming;
-  readonly upkeep: Upkeep;
+  readonly upkeep: BackgroundTasks;
   readonly duties: ClusterDuties;
   readonly leaseExpiry: LeaseExpiry;
   readonly keyspaceExpiry: KeyspaceExpiry;
@@ -364,7 +364,7 @@ function createDuties(
 ): Duties {
   const { clock, timers, logger, metrics } = world;
   const appliedLog = new AppliedLog();
-  const upkeep = new Upkeep({
+  const upkeep = new BackgroundTasks({
     appliedLog,
     disk,
     settings,

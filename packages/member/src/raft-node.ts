@@ -3,13 +3,13 @@
 import { type EventSink, eventLevels, type RaftEvent, RawNode, renderEvent } from "@kvorum/raft";
 import type { Logger } from "@kvorum/telemetry";
 import { flowLimits } from "./common/limits.ts";
-import type { MemberSettings, MemberWorld } from "./common/member-options.ts";
+import type { MemberEnvironment, MemberSettings } from "./common/member-options.ts";
 import type { Disk } from "./disk/disk.ts";
 
 export function createRaftNode(
   disk: Disk,
   settings: MemberSettings,
-  { random, logger }: Pick<MemberWorld, "random" | "logger">,
+  { random, logger }: Pick<MemberEnvironment, "random" | "logger">,
 ): RawNode {
   const limits = flowLimits(settings.flowLimits);
   const node = new RawNode({

@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime, NameServer, realTimers, settled } from "@kvorum/base/testing";
-import { AddressBook } from "./address-book.ts";
+import { CachingResolver } from "./caching-resolver.ts";
 import { LOOKUP_DEADLINE_MS, MAX_REMEMBERED_NAMES, REMEMBERED_AFTER_MS } from "./limits.ts";
 import {
   candidateNames,
@@ -65,12 +65,12 @@ function sources(given: Partial<NameSources>): NameSources {
 const never = new AbortController().signal;
 
 test("nameResolver() asks the hosts file, then name servers, then the machine", async () => {
-  const asked: string[] = [];
+  const requested: string[] = [];
   const resolve = nameResolver(
     sources({
       readFile: (path) => (path === "/etc/hosts" ? "10.0.0.1 one" : "search lan"),
       query: async (name) => {
-        asked.push(name);
+        requested.push(name);
         return name === "two.lan" ? ["10.0.0.2"] : [];
       },
       askMachine: async (name) => (name === "three" ? ["10.0.0.3"] : []),
@@ -79,7 +79,7 @@ test("nameResolver() asks the hosts file, then name servers, then the machine", 
   assert.deepEqual(await resolve("one", never), ["10.0.0.1"]);
   assert.deepEqual(await resolve("two", never), ["10.0.0.2"]);
   assert.deepEqual(await resolve("three", never), ["10.0.0.3"]);
-  assert.deepEqual(asked, ["two.lan", "three.lan", "three"]);
+  assert.deepEqual(requested, ["two.lan", "three.lan", "three"]);
   assert.deepEqual(await resolve("192.0.2.7", never), ["192.0.2.7"]);
   await assert.rejects(resolve("four", never), { message: "no such host" });
 });
@@ -134,20 +134,20 @@ test("queryNameServers() takes both families, and one where the other has no ans
 /** A name service whose answers the test gives by hand. */
 function manualNames(): {
   readonly time: FakeTime;
-  readonly book: AddressBook;
-  readonly asked: ((answer: readonly string[] | Error) => Promise<void>)[];
+  readonly book: CachingResolver;
+  readonly asked: ((response: readonly string[] | Error) => Promise<void>)[];
 } {
   const time = new FakeTime();
-  const asked: ((answer: readonly string[] | Error) => Promise<void>)[] = [];
-  const book = new AddressBook({
+  const asked: ((response: readonly string[] | Error) => Promise<void>)[] = [];
+  const book = new CachingResolver({
     clock: time,
     timers: time,
     resolve: (_name, signal) =>
       new Promise((resolve, reject) => {
         signal.addEventListener("abort", () => reject(signal.reason));
-        asked.push((answer) => {
-          if (answer instanceof Error) reject(answer);
-          else resolve(answer);
+        asked.push((response) => {
+          if (response instanceof Error) reject(response);
+          else resolve(response);
           return settled();
         });
       }),
@@ -155,7 +155,7 @@ function manualNames(): {
   return { time, book, asked };
 }
 
-test("AddressBook asks once for all who wait, and not again for a second", async () => {
+test("CachingResolver asks once for all who wait, and not again for a second", async () => {
   const { time, book, asked } = manualNames();
   const waiting = [book.addresses("m1"), book.addresses("m1")];
   await asked[0]!(["192.0.2.1"]);
@@ -169,7 +169,7 @@ test("AddressBook asks once for all who wait, and not again for a second", async
   assert.equal(time.waitingCount, 0);
 });
 
-test("AddressBook goes to the last good addresses where no answer or an error comes", async () => {
+test("CachingResolver goes to the last good addresses where no answer or an error comes", async () => {
   const { time, book, asked } = manualNames();
   const first = book.addresses("m1");
   await asked[0]!(["192.0.2.1"]);
@@ -187,7 +187,7 @@ test("AddressBook goes to the last good addresses where no answer or an error co
   assert.deepEqual(await failed, ["192.0.2.2"]);
 });
 
-test("AddressBook gives up on a name that never had an answer, and asks again", async () => {
+test("CachingResolver gives up on a name that never had an answer, and asks again", async () => {
   const { time, book, asked } = manualNames();
   const lost = book.addresses("m1");
   const outcome = assert.rejects(lost, { message: "lookup m1: no answer in time" });
@@ -198,7 +198,7 @@ test("AddressBook gives up on a name that never had an answer, and asks again", 
   assert.deepEqual(await found, ["192.0.2.1"]);
 });
 
-test("AddressBook keeps an address that worked behind a wrong answer", async () => {
+test("CachingResolver keeps an address that worked behind a wrong answer", async () => {
   const { time, book, asked } = manualNames();
   const first = book.addresses("m1");
   await asked[0]!(["192.0.2.1"]);
@@ -212,7 +212,7 @@ test("AddressBook keeps an address that worked behind a wrong answer", async () 
   assert.deepEqual(await book.addresses("m1"), ["192.0.2.1", "192.0.2.66"]);
 });
 
-test("AddressBook remembers a bounded number of names", async () => {
+test("CachingResolver remembers a bounded number of names", async () => {
   const { book, asked } = manualNames();
   for (let i = 0; i <= MAX_REMEMBERED_NAMES; i++) {
     const found = book.addresses(`m${i}`);

@@ -133,18 +133,18 @@ export async function queryNameServers(
   const cancel = (): void => resolver.cancel();
   signal.addEventListener("abort", cancel);
   const waits: TimerHandle[] = [];
-  const answered = (addresses: string[]): string[] => {
+  const responded = (addresses: string[]): string[] => {
     waits.push(timers.after(OTHER_FAMILY_MS, cancel));
     return addresses;
   };
   try {
-    const answers = await Promise.allSettled([
-      resolver.resolve4(fullName).then(answered),
-      resolver.resolve6(fullName).then(answered),
+    const responses = await Promise.allSettled([
+      resolver.resolve4(fullName).then(responded),
+      resolver.resolve6(fullName).then(responded),
     ]);
-    const found = answers.flatMap((one) => (one.status === "fulfilled" ? one.value : []));
+    const found = responses.flatMap((one) => (one.status === "fulfilled" ? one.value : []));
     if (found.length > 0) return found;
-    for (const one of answers) {
+    for (const one of responses) {
       if (one.status === "rejected" && !isUnknownName(one.reason)) throw queryFailure(one.reason);
     }
     return [];

@@ -42,7 +42,7 @@ export interface TransportLimits {
    */
   readonly remotes: number;
   /** Maximum bytes read from a peer's response headers or error body. Defaults to 16 KiB. */
-  readonly answerBytes: number;
+  readonly responseBytes: number;
   /** Minimum interval between connection attempts for one stream. Defaults to 100 ms. */
   readonly redialPaceMs: number;
   /** Base dial timeout, to which the election timeout is added. Defaults to 1 s. */
@@ -69,14 +69,14 @@ export interface TransportLimits {
   readonly postTimeoutMs: number;
   /**
    * A snapshot transfer fails if it makes no progress for this long. Defaults to 60 s. The time for
-   * the receiver to verify it is limited by `snapshotAnswerMs`.
+   * the receiver to verify it is limited by `snapshotResponseMs`.
    */
   readonly snapshotStalledMs: number;
   /**
    * Timeout from the last byte of a snapshot to the response. Defaults to 15 min, to allow for
    * verifying a large database.
    */
-  readonly snapshotAnswerMs: number;
+  readonly snapshotResponseMs: number;
 }
 
 export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
@@ -88,7 +88,7 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   messageBytes: 512 * 1024 * 1024,
   snapshotMessageBytes: 64 * 1024 * 1024,
   remotes: 128,
-  answerBytes: 16 * 1024,
+  responseBytes: 16 * 1024,
   redialPaceMs: 100,
   dialTimeoutMs: 1_000,
   handshakeTimeoutMs: 10_000,
@@ -98,7 +98,7 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   probeIntervalMs: 4_000,
   postTimeoutMs: 30_000,
   snapshotStalledMs: 60_000,
-  snapshotAnswerMs: 900_000,
+  snapshotResponseMs: 900_000,
 };
 
 /** Returns the default limits with the given overrides. */

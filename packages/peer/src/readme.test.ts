@@ -28,10 +28,10 @@ test("the README's example is the one that runs here", async () => {
     logger: silent,
   });
   const [candidate, voter] = [new RecordingReceiver(), new RecordingReceiver()];
-  const heard = voter.notes.until(
+  const received = voter.notes.until(
     () => "it was heard",
     () => voter.messages.length === 1,
   );
-  await example(options(1n, candidate), options(2n, voter), heard);
+  await example(options(1n, candidate), options(2n, voter), received);
   assert.equal(voter.messages[0]!.from, 1n);
 });

@@ -174,7 +174,7 @@ export class GrpcProxy {
       [
         "owned_answers_total",
         "Reads of owned keys that needed no call of the cluster.",
-        () => leasing?.answersCount ?? 0,
+        () => leasing?.respondsWithCount ?? 0,
       ],
     ];
     for (const [shortName, help, read] of families) {

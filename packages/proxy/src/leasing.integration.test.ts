@@ -41,8 +41,8 @@ async function write(client: Client, key: string, value: string): Promise<void> 
 /** A proxy needs a moment before it owns what it reads. */
 async function own({ proxy }: RunningProxy, client: Client, key: string): Promise<void> {
   const { leasing } = proxy;
-  const before = leasing!.answersCount;
-  while (leasing!.answersCount === before) await read(client, key);
+  const before = leasing!.respondsWithCount;
+  while (leasing!.respondsWithCount === before) await read(client, key);
 }
 
 test("owned keys are read without the cluster, and written through any proxy", {
@@ -134,7 +134,7 @@ test("clients of Go's proxy and of these see one history", {
           .some(({ modRevision }) => modRevision === (found?.modRevision ?? 0));
         assert.ok(isTrue, `${key} was not ${found?.modRevision} after ${sinceRevision}`);
       }
-      assert.ok(own.some(({ proxy }) => proxy.leasing!.answersCount > 0));
+      assert.ok(own.some(({ proxy }) => proxy.leasing!.respondsWithCount > 0));
     } finally {
       for (const client of [...clients, direct]) client.close();
       for (const running of own) await running.close();

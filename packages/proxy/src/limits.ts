@@ -3,12 +3,12 @@
 /** Maximum number of cached Range responses. The least recently used one is evicted. */
 export const MAX_CACHED_RANGES = 2048;
 /** Responses larger than this many bytes are not cached. */
-export const MAX_CACHED_ANSWER_BYTES = 64 * 1024;
+export const MAX_CACHED_RESPONSE_BYTES = 64 * 1024;
 /**
  * TTL of a cached response, in milliseconds. Writes through this proxy invalidate it immediately;
  * the TTL bounds staleness for writes that bypass the proxy.
  */
-export const CACHED_ANSWER_MS = 1000;
+export const CACHED_RESPONSE_MS = 1000;
 /** A lease that was renewed this recently, in milliseconds, is not renewed again. */
 export const SHARED_RENEWAL_MS = 500;
 /** Delay before reopening a closed lease renewal stream, in milliseconds. */
@@ -37,7 +37,7 @@ export const MAX_HELD_RESPONSES = 64;
  * How long watches search for a member with a leader, in milliseconds, before clients that require
  * a leader are notified that there is none.
  */
-export const LEADER_PATIENCE_MS = 10_000;
+export const LEADER_WAIT_MS = 10_000;
 /**
  * Maximum number of keys that a proxy owns with --experimental-leasing-prefix, and their maximum
  * size in bytes, including per-key overhead.
@@ -72,8 +72,8 @@ export const OWN_CALL_TIMEOUT_MS = 10_000;
  * Minimum and maximum backoff, in milliseconds, before a writer checks again whether the owners
  * have released its keys. Usually a watch event wakes it immediately.
  */
-export const MIN_DEPARTURE_WAIT_MS = 50;
-export const MAX_DEPARTURE_WAIT_MS = 1000;
+export const MIN_SELF_REMOVAL_WAIT_MS = 50;
+export const MAX_SELF_REMOVAL_WAIT_MS = 1000;
 /** Timeout for revoking the ownership lease, in milliseconds. Shutdown waits for it. */
 export const OWNER_END_TIMEOUT_MS = 2000;
 /** Interval between liveness checks of the watch on ownership records, in milliseconds. */

@@ -11,7 +11,7 @@ import { freePorts } from "@kvorum/base/system";
 import { boundToThisProcess } from "@kvorum/base/testing";
 import { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
-import { OpensslAuthority, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 
 const command = join(fileURLToPath(import.meta.url), "../../../../bin/etcd");
 
@@ -20,11 +20,11 @@ test("a gRPC proxy goes on with the certificate that takes the place of its firs
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "proxy-renewal" });
   using elsewhere = TemporaryDirectory.create({ name: "proxy-stranger" });
-  const authority = new OpensslAuthority(directory.path);
+  const authority = new OpensslCa(directory.path);
   const alternativeNames = "IP:127.0.0.1";
   const server = authority.issue({ name: "server", commonName: "server", alternativeNames });
   const renewed = authority.issue({ name: "renewed", commonName: "", alternativeNames });
-  const pair = new OpensslAuthority(elsewhere.path).issue({
+  const pair = new OpensslCa(elsewhere.path).issue({
     name: "first",
     commonName: "",
     alternativeNames,

@@ -122,10 +122,10 @@ export function handleVoteRequest(core: Core, message: Message): void {
     message,
     term: core.term,
   });
-  const answer = createMessage(responseType(message.type), message.from);
+  const response = createMessage(responseType(message.type), message.from);
   // A pre-vote is for the next term. With the local term, the grant would look stale.
-  answer.term = message.term;
-  core.send(answer);
+  response.term = message.term;
+  core.send(response);
   if (!isPoll) {
     core.electionElapsed = 0;
     core.vote = message.from;
@@ -154,10 +154,10 @@ export function refuseVote(core: Core, message: Message): void {
   });
   // At term 0 there is no term to report. The candidate will retry.
   if (core.term === 0) return;
-  const answer = createMessage(responseType(message.type), message.from);
-  answer.term = core.term;
-  answer.reject = true;
-  core.send(answer);
+  const response = createMessage(responseType(message.type), message.from);
+  response.term = core.term;
+  response.reject = true;
+  core.send(response);
 }
 
 /** Handles a response to this candidate's vote or pre-vote request. */

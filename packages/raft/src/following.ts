@@ -43,19 +43,19 @@ export function handleAppend(core: Core, message: Message): void {
     index: Math.min(message.index, log.lastIndex()),
     term: message.logTerm,
   });
-  const answer = createMessage(MessageType.MsgAppResp, message.from);
-  answer.index = message.index;
-  answer.reject = true;
-  answer.rejectHint = hint.index;
-  answer.logTerm = hint.term;
-  core.send(answer);
+  const response = createMessage(MessageType.MsgAppResp, message.from);
+  response.index = message.index;
+  response.reject = true;
+  response.rejectHint = hint.index;
+  response.logTerm = hint.term;
+  core.send(response);
 }
 
 export function handleHeartbeat(core: Core, message: Message): void {
   core.log.commitTo(message.commit);
-  const answer = createMessage(MessageType.MsgHeartbeatResp, message.from);
-  answer.context = message.context;
-  core.send(answer);
+  const response = createMessage(MessageType.MsgHeartbeatResp, message.from);
+  response.context = message.context;
+  core.send(response);
 }
 
 export function handleSnapshot(core: Core, message: Message): void {
@@ -120,7 +120,7 @@ function restore(core: Core, snapshot: Snapshot): boolean {
 }
 
 function acknowledge(core: Core, to: bigint, index: number): void {
-  const answer = createMessage(MessageType.MsgAppResp, to);
-  answer.index = index;
-  core.send(answer);
+  const response = createMessage(MessageType.MsgAppResp, to);
+  response.index = index;
+  core.send(response);
 }

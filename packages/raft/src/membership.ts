@@ -9,7 +9,7 @@ import { type AnyConfChange, leaveJointEntry, toConfChangeV2 } from "./confchang
 import type { Core } from "./core.ts";
 import { type ConfState, NONE } from "./messages.ts";
 import { proposeEntries } from "./proposals.ts";
-import { answerConfirmedReads, releaseParkedReads } from "./reads.ts";
+import { releaseParkedReads, serveConfirmedReads } from "./reads.ts";
 import { broadcastAppend, sendWhatIsMissing } from "./sending.ts";
 import { toConfState } from "./tracker/configuration.ts";
 
@@ -51,7 +51,7 @@ export function switchMembership(core: Core, membership: Membership): ConfState 
   } else {
     sendWhatIsMissing(core);
   }
-  answerConfirmedReads(core);
+  serveConfirmedReads(core);
   if (core.leadTransferee !== NONE && !tracker.isVoter(core.leadTransferee)) {
     const to = core.leadTransferee;
     core.abortTransfer();

@@ -38,7 +38,7 @@ export function releaseParkedReads(core: Core): void {
 function startRead(core: Core, request: Message): void {
   const { reads, tracker } = core;
   if (core.config.readOnly === "lease-based" || isSoleVoter(core)) {
-    answerRead(core, request, core.log.committed);
+    serveRead(core, request, core.log.committed);
     return;
   }
   if (reads.waitingCount >= MAX_WAITING_READS) {
@@ -58,27 +58,27 @@ export function confirmReads(core: Core, progress: Progress, context: Uint8Array
   const position = core.reads.positionOf(context);
   if (position <= progress.readPosition) return;
   progress.readPosition = position;
-  answerConfirmedReads(core);
+  serveConfirmedReads(core);
 }
 
 /**
  * Responds to the reads that a quorum has confirmed. Also called when the configuration changes.
  */
-export function answerConfirmedReads(core: Core): void {
+export function serveConfirmedReads(core: Core): void {
   for (const read of core.reads.confirm(core.tracker.confirmedReadPosition())) {
-    answerRead(core, read.request, read.index);
+    serveRead(core, read.request, read.index);
   }
 }
 
-function answerRead(core: Core, request: Message, index: number): void {
+function serveRead(core: Core, request: Message, index: number): void {
   if (request.from === NONE || request.from === core.id) {
     core.readStates.push({ index, context: request.entries[0]?.Data ?? new Uint8Array(0) });
     return;
   }
-  const answer = createMessage(MessageType.MsgReadIndexResp, request.from);
-  answer.index = index;
-  answer.entries = request.entries;
-  core.send(answer);
+  const response = createMessage(MessageType.MsgReadIndexResp, request.from);
+  response.index = index;
+  response.entries = request.entries;
+  core.send(response);
 }
 
 function isSoleVoter(core: Core): boolean {

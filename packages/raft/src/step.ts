@@ -297,7 +297,7 @@ function stepFollower(core: Core, message: Message): StepRefusal | null {
       forwardRead(core, message);
       return null;
     case MessageType.MsgReadIndexResp:
-      takeReadAnswer(core, message);
+      takeReadResponse(core, message);
       return null;
   }
   return null;
@@ -336,7 +336,7 @@ function forwardRead(core: Core, message: Message): void {
   core.send(forwarded);
 }
 
-function takeReadAnswer(core: Core, message: Message): void {
+function takeReadResponse(core: Core, message: Message): void {
   const entriesCount = message.entries.length;
   if (entriesCount !== 1) {
     core.events.event({

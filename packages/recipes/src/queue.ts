@@ -78,7 +78,7 @@ export async function findWaiter(
   let first: pb.RangeResponse | null = null;
   let bounds: Init<pb.RangeRequest> = isOldest ? {} : { maxCreateRevision: before - 1 };
   for (let limit = 1; ; limit = Math.min(limit * 10, MAX_PAGE_KEYS)) {
-    const answer = await calls.range({
+    const response = await calls.range({
       ...queueRange(name),
       ...bounds,
       limit,
@@ -86,12 +86,12 @@ export async function findWaiter(
       sortTarget: pb.SortTarget.CREATE,
       sortOrder: isOldest ? ASCEND : DESCEND,
     });
-    first ??= answer;
-    const kv = answer.kvs.find((one) => isWaiter(name, one)) ?? null;
-    if (kv !== null || answer.kvs.length < limit) {
-      return { kv, hasValue: answer === first, header: first.header };
+    first ??= response;
+    const kv = response.kvs.find((one) => isWaiter(name, one)) ?? null;
+    if (kv !== null || response.kvs.length < limit) {
+      return { kv, hasValue: response === first, header: first.header };
     }
-    const last = answer.kvs.at(-1)!.createRevision;
+    const last = response.kvs.at(-1)!.createRevision;
     bounds = isOldest ? { minCreateRevision: last + 1 } : { maxCreateRevision: last - 1 };
   }
 }

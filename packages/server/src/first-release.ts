@@ -7,7 +7,7 @@ import { newBootstrap } from "./cluster/bootstrap.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { Extension } from "./extensions/extension.ts";
 import { type RunningServer, startServer as start } from "./server.ts";
-import type { Ports } from "./server-ports.ts";
+import type { Ports } from "./server-dependencies.ts";
 
 /** @deprecated Use `Bootstrap`. */
 export type Founding = Bootstrap;

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { MemoryFileSystem, memoryEngine } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "./config/server-config.ts";
-import type { Ports } from "./server-ports.ts";
+import type { Ports } from "./server-dependencies.ts";
 
 /** A path in the in-memory file system. It appears in log messages. */
 const DATA_DIRECTORY = "/in-memory";

@@ -4,7 +4,7 @@
  */
 
 export { Logger } from "@kvorum/telemetry";
-export { type ClientDoor, openClientDoor } from "./client-door.ts";
+export { type ClientListeners, openClientListeners } from "./client-listeners.ts";
 export { newBootstrap } from "./cluster/bootstrap.ts";
 export type { Discover, DiscoveredCluster, DiscoveryPorts } from "./cluster/discovery.ts";
 export { decideStart, type StartDecision } from "./command/start-command.ts";
@@ -18,8 +18,8 @@ export { UNLIMITED_HEAP } from "./memory/heap-budget.ts";
 export { nodeOptions, v8FlagValue } from "./memory/process-heap.ts";
 export { registerProcessMetrics } from "./metrics/process-metrics.ts";
 export { replaceProcess, shortenTimeSlice } from "./process/c-library.ts";
-export { PANIC_EXIT_CODE, StartRefused } from "./process/start-refused.ts";
+export { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";
 export { goArchitecture, type Platform, versionText } from "./process/version.ts";
 export type { RunningServer } from "./server.ts";
-export type { Ports } from "./server-ports.ts";
+export type { Ports } from "./server-dependencies.ts";
 export { createTls } from "./tls/create-tls.ts";

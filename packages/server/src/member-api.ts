@@ -24,8 +24,8 @@ export { newBootstrap } from "./cluster/bootstrap.ts";
 export { type Founding, type FoundingMember, newFounding } from "./first-release.ts";
 export {
   GrpcMember as Member,
+  type MemberEnvironment,
   type MemberSettings,
-  type MemberWorld,
 } from "./member/grpc-member.ts";
 export { createServerMetrics, type ServerMetrics } from "./metrics/families.ts";
 export { createServices, type ServiceOptions, type Services } from "./services/index.ts";

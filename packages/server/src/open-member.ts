@@ -11,20 +11,20 @@ import {
   SERVER_VERSION,
   threadReaders,
 } from "@kvorum/member";
-import type { AddressBook } from "@kvorum/names";
+import type { CachingResolver } from "@kvorum/names";
 import { HttpPeerRequests, HttpTransport, type PeerRequests } from "@kvorum/peer";
 import { lmdbEngine, NodeFileSystem } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import { bcryptHasher } from "./auth/passwords.ts";
 import type { TokenAuthority } from "./auth/signed-tokens.ts";
 import type { ServerConfig } from "./config/server-config.ts";
-import { GrpcMember, type MemberWorld } from "./member/grpc-member.ts";
+import { GrpcMember, type MemberEnvironment } from "./member/grpc-member.ts";
 import { toMemberSettings } from "./member/member-settings.ts";
 import { oversizedV2Warning } from "./memory/heap-warnings.ts";
 import { processHeap } from "./memory/process-heap.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
 import { peerMetrics } from "./metrics/peer-metrics.ts";
-import type { Ports } from "./server-ports.ts";
+import type { Ports } from "./server-dependencies.ts";
 import type { MemberTls } from "./tls/create-tls.ts";
 
 export interface OpenedMember {
@@ -34,15 +34,15 @@ export interface OpenedMember {
   readonly closePeerRequests: () => void;
 }
 
-export interface MemberSurroundings {
+export interface MemberProcessEnvironment {
   readonly metrics: ServerMetrics;
   /** Null if the WAL provides the member's identity. */
   readonly bootstrap: Bootstrap | null;
   readonly tls: MemberTls;
   /** Null if tokens come from the log. */
   readonly tokens: TokenAuthority | null;
-  readonly names: AddressBook;
-  readonly proposalHooks: Pick<MemberWorld, "entryTimes" | "wrapWaiter">;
+  readonly names: CachingResolver;
+  readonly proposalHooks: Pick<MemberEnvironment, "entryTimes" | "wrapWaiter">;
   /** Receives the error that stopped the member. */
   readonly report: (error: unknown) => void;
 }
@@ -51,7 +51,7 @@ export async function openMember(
   config: ServerConfig,
   logger: Logger,
   ports: Ports,
-  { metrics, bootstrap, tls, tokens, names, proposalHooks, report }: MemberSurroundings,
+  { metrics, bootstrap, tls, tokens, names, proposalHooks, report }: MemberProcessEnvironment,
 ): Promise<OpenedMember> {
   // Node.js seeds Math.random from system entropy. Using it avoids loading `node:crypto` just for
   // this.

@@ -21,7 +21,7 @@ import {
   systemTimers,
 } from "@kvorum/http2";
 import { type Bootstrap, OutdatedRelease, peerServices } from "@kvorum/member";
-import { AddressBook } from "@kvorum/names";
+import { CachingResolver } from "@kvorum/names";
 import { PeerRequestHandler } from "@kvorum/peer";
 import { LMDB_FILE } from "@kvorum/storage";
 import { type Logger, MetricsRegistry } from "@kvorum/telemetry";
@@ -39,9 +39,9 @@ import type { ServerConfig } from "./config/server-config.ts";
 import { logSettings } from "./config/settings-log.ts";
 import { ExtensionRuntime } from "./extensions/extension-runtime.ts";
 import { Http2Exchange } from "./http/http2-exchange.ts";
-import { notFound } from "./http/plain-answer.ts";
+import { notFound } from "./http/plain-response.ts";
 import { RouteTable } from "./http/route-table.ts";
-import { createHttpEdges, type HttpEdges, type HttpEdgesOptions } from "./http-edges.ts";
+import { createHttpEdges, type HttpEdgesOptions, type HttpServers } from "./http-servers.ts";
 import { startInMemory } from "./in-memory.ts";
 import type { ClientListener } from "./listeners/client-listener.ts";
 import { createListeners, type Listeners } from "./listeners/listeners.ts";
@@ -59,8 +59,8 @@ import {
 import { wireMetrics } from "./metrics-wiring.ts";
 import { type OpenedMember, openMember } from "./open-member.ts";
 import { lockMappedFile, SystemCallError } from "./process/c-library.ts";
-import { PANIC_EXIT_CODE, StartRefused } from "./process/start-refused.ts";
-import type { Ports } from "./server-ports.ts";
+import { PANIC_EXIT_CODE, StartRefused } from "./process/startup-error.ts";
+import type { Ports } from "./server-dependencies.ts";
 import { createServices } from "./services/index.ts";
 import { CallLog } from "./services/slow-calls.ts";
 import { shutDown } from "./shutdown.ts";
@@ -117,11 +117,11 @@ export async function startServer(
 }
 
 async function start(config: ServerConfig, logger: Logger, ports: Ports): Promise<RunningServer> {
-  const refusal =
+  const rejection =
     ports.storage === undefined ? dataDirectoryRefusal(resolve(config.dataDir), logger) : null;
-  if (refusal !== null) {
-    logger.fatal(refusal.text, { "data-dir": config.dataDir });
-    throw new StartRefused(refusal.text, refusal.exitCode);
+  if (rejection !== null) {
+    logger.fatal(rejection.text, { "data-dir": config.dataDir });
+    throw new StartRefused(rejection.text, rejection.exitCode);
   }
   const isRestart = hasWal(config, ports);
   const { srvDomain } = config.discovery;
@@ -129,7 +129,7 @@ async function start(config: ServerConfig, logger: Logger, ports: Ports): Promis
   const tls = await openTls(config, logger, { ...ports, peerDomain });
   const tokens = openTokens(config, logger, ports);
   logSettings(config, logger, isRestart);
-  const names = new AddressBook(ports);
+  const names = new CachingResolver(ports);
   const listeners = createListeners(config, tls, maxClientConnections());
   const listen = async (): Promise<void> => {
     for (const listener of listeners.all) await listener.listen();
@@ -207,7 +207,7 @@ interface Foundation {
   readonly listeners: Listeners;
   readonly tls: MemberTls;
   /** Resolves the host names of peers. */
-  readonly names: AddressBook;
+  readonly names: CachingResolver;
   /** Null if tokens come from the log. */
   readonly tokens: TokenAuthority | null;
   /** Null if the WAL provides the member's identity. */
@@ -457,7 +457,7 @@ function createEdges(
   }: Pick<HttpEdgesOptions, "registry" | "metrics" | "peer" | "httpRoutes"> & {
     grpc: GrpcMetrics;
   },
-): HttpEdges {
+): HttpServers {
   return createHttpEdges({
     config,
     probe: memberProbe(member),
@@ -481,7 +481,7 @@ function createEdges(
 }
 
 /** Starts serving the peer and metrics listeners, including their held connections. */
-function routePeers(logger: Logger, listeners: Listeners, edges: HttpEdges): void {
+function routePeers(logger: Logger, listeners: Listeners, edges: HttpServers): void {
   for (const listener of listeners.peer) {
     listener.serve({ http2: null, http: edges.peer.server });
     logger.info("serving peer traffic", { address: listener.address.url });
@@ -496,7 +496,7 @@ function routeClients(
   logger: Logger,
   listeners: Listeners,
   http2: Http2Server,
-  edges: HttpEdges,
+  edges: HttpServers,
 ): void {
   const isSplit = listeners.clientHttp.length > 0;
   const client = (listener: ClientListener, traffic: "grpc+http" | "grpc" | "http"): void => {

@@ -4,13 +4,13 @@
  * connections.
  */
 
-import { afterAttentive, type TimerHandle, type Timers } from "@kvorum/base";
+import { setSuspendAwareTimeout, type TimerHandle, type Timers } from "@kvorum/base";
 import type { Http2Server } from "@kvorum/http2";
 import { memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "./config/server-config.ts";
 import type { ExtensionRuntime } from "./extensions/extension-runtime.ts";
-import type { HttpEdges } from "./http-edges.ts";
+import type { HttpServers } from "./http-servers.ts";
 import type { Listeners } from "./listeners/listeners.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
 import type { Services } from "./services/index.ts";
@@ -22,7 +22,7 @@ export interface ServerParts {
   readonly timers: Timers;
   readonly listeners: Listeners;
   readonly http2: Http2Server;
-  readonly edges: HttpEdges;
+  readonly edges: HttpServers;
   readonly member: GrpcMember;
   readonly services: Services;
   /** Null if the v2 API is disabled. */
@@ -50,7 +50,7 @@ export async function shutDown(parts: ServerParts): Promise<void> {
   await handOver(member, logger, timers);
   // Time during which this process was suspended does not count against the clients' grace period.
   const after = (delayMs: number, callback: () => void): TimerHandle =>
-    afterAttentive(timers, delayMs, callback);
+    setSuspendAwareTimeout(timers, delayMs, callback);
   const drained = Promise.all([
     http2.shutdown(graceMs),
     edges.client.close(graceMs, after),

@@ -22,13 +22,13 @@ export {
 } from "./backend/buckets.ts";
 export { type CommitPart, type CommitThread, ReceivedBatch } from "./backend/commit-parts.ts";
 export { EditedView } from "./backend/edited-view.ts";
+export { RunningStore } from "./backend/live-store-reader.ts";
 export { LmdbBackend, type LmdbBackendOptions } from "./backend/lmdb-backend.ts";
 export { checkLmdbFile } from "./backend/lmdb-file.ts";
 export { LmdbRevisions } from "./backend/lmdb-revisions.ts";
 export { LMDB_FILE } from "./backend/lmdb-store-files.ts";
 export { MemoryBackend } from "./backend/memory-backend.ts";
 export { metaKeys } from "./backend/meta-keys.ts";
-export { RunningStore } from "./backend/running-store.ts";
 export { MAX_KEY_BYTES as MAX_BBOLT_KEY_BYTES } from "./bbolt/page.ts";
 export { BboltReader, type Bucket as BboltBucket } from "./bbolt/reader.ts";
 export { type BboltSummary, validateBbolt } from "./bbolt/validator.ts";
@@ -42,12 +42,14 @@ export {
   RESTORED_PART,
 } from "./data-directory.ts";
 export { StorageError, type StorageErrorCode, systemCodeOf } from "./errors.ts";
-export { BboltView } from "./exchange/bbolt-view.ts";
+export type { FileStatus, FileSystem, OpenFile } from "./file-system.ts";
+export { requireFreeSpace } from "./free-space.ts";
+export { BboltView } from "./import-export/bbolt-view.ts";
 export {
   type BackendEngine,
   lmdbEngine,
   type StoreCopies,
-} from "./exchange/engine.ts";
+} from "./import-export/engine.ts";
 export {
   buildInMemory,
   buildStore,
@@ -57,12 +59,14 @@ export {
   exportedBuckets,
   type ImportOptions,
   importBbolt,
-} from "./exchange/exchange.ts";
-export { exportedView } from "./exchange/exported-view.ts";
-export { memoryEngine } from "./exchange/memory-engine.ts";
-export { finishTakeOver, type TakeOverOptions, takeOverDatabase } from "./exchange/take-over.ts";
-export type { FileStatus, FileSystem, OpenFile } from "./file-system.ts";
-export { requireRoom } from "./free-room.ts";
+} from "./import-export/exchange.ts";
+export { exportedView } from "./import-export/exported-view.ts";
+export { memoryEngine } from "./import-export/memory-engine.ts";
+export {
+  finishTakeOver,
+  type TakeOverOptions,
+  takeOverDatabase,
+} from "./import-export/take-over.ts";
 export { MemoryFileSystem } from "./memory-file-system.ts";
 export { NodeFileSystem } from "./node-file-system.ts";
 export { BlockChecksums } from "./snapshot/block-checksums.ts";
@@ -74,12 +78,12 @@ export {
   type StartSnapshot,
 } from "./snapshot/snapshot-files.ts";
 export { CommittedLogReader, MissingEntryError } from "./wal/committed-log-reader.ts";
+export { lastIndexOfRunningLog } from "./wal/live-wal-reader.ts";
 export { LockedLog, readWalSnapshots } from "./wal/locked-log.ts";
 export { isVacantLogDirectory } from "./wal/log-directory.ts";
 export type { LogContents, SnapshotMarker, SnapshotRecords } from "./wal/log-reader.ts";
 export { type LogRetention, purgeSegments } from "./wal/purge-segments.ts";
 export type { Repair } from "./wal/repair.ts";
-export { lastIndexOfRunningLog } from "./wal/running-log.ts";
 export {
   type OpenedWal,
   Wal,

@@ -10,7 +10,7 @@ export const WAL_SEGMENT_BYTES = 64_000_000;
  * Bytes preallocated in the first segment after startup. It is small because startup waits for the
  * zero fill. Each later segment is twice as large as the previous one, up to WAL_SEGMENT_BYTES.
  */
-export const WAL_FIRST_ROOM_BYTES = 4_000_000;
+export const WAL_INITIAL_SPACE_BYTES = 4_000_000;
 
 /**
  * Bytes per asynchronous zero-fill write to the next segment. Takes under a millisecond of disk

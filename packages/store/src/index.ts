@@ -1,6 +1,5 @@
 /** The store: MVCC, leases, watches, membership, alarms, and apply, which drives them all. */
 
-export type { Answer, ApplyOutcome, CompactionRequested } from "./answer.ts";
 export type { ApplyContext, CommittedEntry } from "./apply/applier.ts";
 export { ClusterChanges } from "./apply/cluster-changes.ts";
 export {
@@ -125,6 +124,7 @@ export type { KeyBrowser } from "./mvcc/key-browser.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
 export type { MvccCounters } from "./mvcc/mvcc-store.ts";
 export type { ReadSizes } from "./read-limits.ts";
+export type { ApplyOutcome, CompactionRequested, StoreResponse } from "./response.ts";
 export type { HistoryEvent, HistoryReader, RevisionEvents, RevisionSink } from "./seams.ts";
 export { type InstalledSnapshot, Store, type StoreOptions } from "./store.ts";
 export { type EventParts, encodeEventField, fragmentEvents } from "./watch/event-encoding.ts";

@@ -69,9 +69,9 @@ class Model {
 }
 
 function list(h: StoreHarness, start: string, end: string, revision: number): string[] {
-  const answer = h.range(start, { rangeEnd: end, revision });
-  assert.equal(answer.count, answer.kvs.length);
-  return answer.kvs.map((kv) => {
+  const response = h.range(start, { rangeEnd: end, revision });
+  assert.equal(response.count, response.kvs.length);
+  return response.kvs.map((kv) => {
     const key = Buffer.from(kv.key).toString("latin1");
     const value = Buffer.from(kv.value).toString("latin1");
     return `${key}=${value} ${kv.createRevision} ${kv.modRevision} ${kv.version} ${kv.lease}`;
@@ -173,7 +173,7 @@ test("two stores that apply the same entries have equal hashes, whatever else th
             : { compaction: { revision: random.below(step + 2) } };
     const outcomes = [a.apply(request), b.apply(request)];
     assert.equal(outcomes[0]!.error?.code, outcomes[1]!.error?.code);
-    assert.deepEqual(outcomes[0]!.answer, outcomes[1]!.answer);
+    assert.deepEqual(outcomes[0]!.response, outcomes[1]!.response);
     if (random.chance(1, 20)) a.store.runCompactionSlice();
     if (random.chance(1, 50)) b.reopen();
   }

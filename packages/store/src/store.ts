@@ -10,7 +10,6 @@
 import { assert, bytesToUtf8, type Crc32c, utf8ToBytes } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
 import { Alarms } from "./alarm/alarms.ts";
-import type { Answer, ApplyOutcome } from "./answer.ts";
 import { Applier, type ApplyContext, type CommittedEntry } from "./apply/applier.ts";
 import { decodeConfState, encodeConfState, type StoredConfState } from "./apply/conf-state-json.ts";
 import { Quota } from "./apply/quota.ts";
@@ -40,6 +39,7 @@ import { MvccCounters, MvccStore } from "./mvcc/mvcc-store.ts";
 import { restoreMvcc } from "./mvcc/restore.ts";
 import { decodeUint64 } from "./mvcc/revision-key.ts";
 import type { ReadSizes } from "./read-limits.ts";
+import type { ApplyOutcome, StoreResponse } from "./response.ts";
 import type { HistoryReader } from "./seams.ts";
 import { WatchHub } from "./watch/watch-hub.ts";
 
@@ -244,11 +244,11 @@ export class Store {
 
   /**
    * Like `apply`, but returns null if a long-running entry yields because `isOver` returned true.
-   * Resume it with `goOnApplying`; no other entry may be applied until it completes. Until then,
+   * Resume it with `resumeApply`; no other entry may be applied until it completes. Until then,
    * reads see the state before the entry and none of its changes reach the disk, so closing or
    * reopening the store discards them.
    */
-  beginApplying(
+  startApply(
     entry: CommittedEntry,
     context: ApplyContext,
     isOver: () => boolean,
@@ -256,7 +256,7 @@ export class Store {
     return this.#applier.apply(entry, context, isOver);
   }
 
-  goOnApplying(isOver: () => boolean): ApplyOutcome | null {
+  resumeApply(isOver: () => boolean): ApplyOutcome | null {
     return this.#applier.goOn(isOver);
   }
 
@@ -273,12 +273,12 @@ export class Store {
   // Reads ------------------------------------------------------------------------------------
 
   /** `checkRange` and the permission check must have passed. @throws RequestError FutureRev, Compacted. */
-  range(request: etcdserverpb.RangeRequest): Answer {
+  range(request: etcdserverpb.RangeRequest): StoreResponse {
     return { revision: this.#mvcc.revision, body: rangeBody(this.#mvcc, request, finishSteps) };
   }
 
   /** Like `range`, but returns null if it would take more than a few milliseconds; see `pinRead`. */
-  smallRange(request: etcdserverpb.RangeRequest): Answer | null {
+  smallRange(request: etcdserverpb.RangeRequest): StoreResponse | null {
     const body = rangeBody(this.#mvcc, request, tryFirstStep);
     return body === null ? null : { revision: this.#mvcc.revision, body };
   }
@@ -287,12 +287,12 @@ export class Store {
    * Runs a transaction for which `isReadOnlyTxn` holds. `checkTxn` must have passed.
    * @throws RequestError FutureRev, Compacted.
    */
-  txnReadOnly(request: etcdserverpb.TxnRequest): Answer {
+  txnReadOnly(request: etcdserverpb.TxnRequest): StoreResponse {
     return { revision: this.#mvcc.revision, body: finishSteps(this.#readTxn(request)) };
   }
 
   /** Like `txnReadOnly`, but returns null if it would take more than a few milliseconds. */
-  smallTxnReadOnly(request: etcdserverpb.TxnRequest): Answer | null {
+  smallTxnReadOnly(request: etcdserverpb.TxnRequest): StoreResponse | null {
     const { rangesTotal } = this.counters;
     const body = tryFirstStep(this.#readTxn(request));
     if (body !== null) return { revision: this.#mvcc.revision, body };

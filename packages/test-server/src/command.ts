@@ -24,7 +24,7 @@ export interface TestServerSurroundings {
 /** Resolves with the exit code. */
 export async function runTestServer(
   args: readonly string[],
-  surroundings: TestServerSurroundings,
+  environment: TestServerSurroundings,
 ): Promise<number> {
   let options: { port: number; members: number; json: boolean; withStdin: boolean };
   try {
@@ -39,7 +39,7 @@ export async function runTestServer(
       },
     });
     if (values.help) {
-      surroundings.write(USAGE);
+      environment.write(USAGE);
       return 0;
     }
     options = {
@@ -49,7 +49,7 @@ export async function runTestServer(
       withStdin: values["with-stdin"],
     };
   } catch (error) {
-    surroundings.writeError(`kvorum test-server: ${(error as Error).message}\n\n${USAGE}`);
+    environment.writeError(`kvorum test-server: ${(error as Error).message}\n\n${USAGE}`);
     return 2;
   }
   const { port, members } = options;
@@ -57,14 +57,14 @@ export async function runTestServer(
     const server = await startEtcd({ port, members });
     const { endpoints } = server;
     const text = options.json ? JSON.stringify({ endpoints }) : `ready: ${endpoints.join(",")}`;
-    surroundings.write(`${text}\n`);
-    const ends = [surroundings.ended];
-    if (options.withStdin) ends.push(surroundings.stdinClosed());
+    environment.write(`${text}\n`);
+    const ends = [environment.ended];
+    if (options.withStdin) ends.push(environment.stdinClosed());
     await Promise.race(ends);
     await server.stop();
     return 0;
   } catch (error) {
-    surroundings.writeError(`kvorum test-server: ${(error as Error).message}\n`);
+    environment.writeError(`kvorum test-server: ${(error as Error).message}\n`);
     return 1;
   }
 }

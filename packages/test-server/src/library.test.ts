@@ -297,12 +297,12 @@ test("with tls alone an http:// endpoint gets nothing in the clear", async () =>
 });
 
 test("onCall is told of the calls of leases, recipes, members, maintenance and users", async () => {
-  const told = new Set<string>();
+  const reported = new Set<string>();
   using observed = new Etcd({
     endpoints: server.endpoints,
     onCall: ({ method }) => {
       const name = method.slice(method.lastIndexOf("/") + 1);
-      return ({ error }) => void told.add(error === null ? name : `${name} failed`);
+      return ({ error }) => void reported.add(error === null ? name : `${name} failed`);
     },
   });
   await new Mutex(observed, "m").run(() => "done");
@@ -312,7 +312,7 @@ test("onCall is told of the calls of leases, recipes, members, maintenance and u
   await observed.auth.users();
   await assert.rejects(observed.auth.deleteUser("nobody"));
   const expected = ["LeaseGrant", "Txn", "LeaseRevoke", "MemberList", "Status", "UserList"];
-  assert.deepEqual([...told], [...expected, "UserDelete failed"]);
+  assert.deepEqual([...reported], [...expected, "UserDelete failed"]);
 });
 
 test("a snapshot logs in again when the token has ended", async () => {

@@ -221,16 +221,16 @@ test("Barrier, Rendezvous and Notice let everybody go on together", async () => 
   const all = await Promise.all([...early, meeting.enter()]);
   await Promise.all(all.map((one) => one.leave()));
   const notice = new Notice(etcd, "news");
-  const heard = notice.next();
+  const received = notice.next();
   let isHeard = false;
-  void heard.then(() => {
+  void received.then(() => {
     isHeard = true;
   });
   await until(async () => {
     await notice.give("go");
     return isHeard;
   });
-  assert.equal(await heard, "go");
+  assert.equal(await received, "go");
 });
 
 test("Counter and Topic", async () => {
@@ -240,12 +240,12 @@ test("Counter and Topic", async () => {
   const topic = new Topic(etcd.json<{ text: string }>(), "chat");
   const from = await topic.publish({ text: "one" });
   await topic.publish({ text: "two" });
-  const heard: string[] = [];
+  const received: string[] = [];
   for await (const { message } of topic.subscribe({ from })) {
-    heard.push(message.text);
-    if (heard.length === 2) break;
+    received.push(message.text);
+    if (received.length === 2) break;
   }
-  assert.deepEqual(heard, ["one", "two"]);
+  assert.deepEqual(received, ["one", "two"]);
 });
 
 test("Schedule: of many processes one takes each due time", async () => {

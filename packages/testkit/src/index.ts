@@ -94,4 +94,4 @@ export {
   RawConnection,
 } from "./raw/connection.ts";
 export { type HeaderField, HpackDecoder, HpackEncoder, type ResponseHeaders } from "./raw/hpack.ts";
-export { type CertificateFiles, OpensslAuthority, replacePair } from "./tls/openssl-authority.ts";
+export { type CertificateFiles, OpensslCa, replacePair } from "./tls/openssl-ca.ts";

@@ -28,7 +28,7 @@ export class NameServer {
   private constructor(socket: Socket, script: NameScript) {
     this.#socket = socket;
     this.script = script;
-    socket.on("message", (message, from) => void this.#answer(message, from));
+    socket.on("message", (message, from) => void this.#respond(message, from));
   }
 
   static async listen(
@@ -54,7 +54,7 @@ export class NameServer {
     return new Promise((resolve) => this.#socket.close(() => resolve()));
   }
 
-  async #answer(message: Buffer, from: RemoteInfo): Promise<void> {
+  async #respond(message: Buffer, from: RemoteInfo): Promise<void> {
     const labels: string[] = [];
     let end = HEADER_BYTES;
     while (message[end]! > 0) {
@@ -75,8 +75,8 @@ export class NameServer {
     header.writeUInt16BE(0x8180 | (addresses.length === 0 ? NO_SUCH_NAME : 0), 2);
     header.writeUInt16BE(1, 4);
     header.writeUInt16BE(records.length, 6);
-    const answer = Buffer.concat([header, question, ...records]);
-    this.#socket.send(answer, from.port, from.address);
+    const response = Buffer.concat([header, question, ...records]);
+    this.#socket.send(response, from.port, from.address);
   }
 }
 

@@ -59,11 +59,11 @@ async function watchMeanwhile(port: number, over: AbortSignal): Promise<Figure[]
 async function probe(port: number): Promise<void> {
   const signal = AbortSignal.timeout(LIMIT_MS);
   const request = get({ host: "127.0.0.1", port, path: "/livez", agent: false, signal });
-  const [answer] = (await once(request, "response")) as [IncomingMessage];
-  await once(answer.resume(), "end");
+  const [response] = (await once(request, "response")) as [IncomingMessage];
+  await once(response.resume(), "end");
   // Old releases of etcd do not have the path; that they say so shows life as well.
-  if (answer.statusCode !== 200 && answer.statusCode !== 404) {
-    throw new LoadError(`/livez answers ${answer.statusCode}`);
+  if (response.statusCode !== 200 && response.statusCode !== 404) {
+    throw new LoadError(`/livez answers ${response.statusCode}`);
   }
 }
 

@@ -10,7 +10,7 @@ const libraries = ["kvorum", "etcd3", "grpc-js"];
 
 interface ClientFigures {
   readonly startMs: number;
-  readonly firstAnswerMs: number;
+  readonly firstResponseMs: number;
   readonly getsPerSecond: number;
   readonly putsPerSecond: number;
   readonly memoryMb: number;
@@ -32,7 +32,7 @@ export const clientLibrariesScenario: Scenario = {
         { name: `${library}: start`, value: result.startMs, unit: "ms", better: "less" },
         {
           name: `${library}: first answer`,
-          value: result.firstAnswerMs,
+          value: result.firstResponseMs,
           unit: "ms",
           better: "less",
         },

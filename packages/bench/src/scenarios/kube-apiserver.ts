@@ -123,8 +123,8 @@ function asker({ agent, port, token }: { agent: Agent; port: number; token: stri
   return async (method, path, body) => {
     const asking = request({ host: HOST, port, method, path, agent, headers });
     asking.end(body === undefined ? undefined : JSON.stringify(body));
-    const [answer] = (await once(asking, "response")) as [IncomingMessage];
-    const said = await text(answer);
-    if (answer.statusCode! >= 300) throw new LoadError(`${path}: ${answer.statusCode} ${said}`);
+    const [response] = (await once(asking, "response")) as [IncomingMessage];
+    const said = await text(response);
+    if (response.statusCode! >= 300) throw new LoadError(`${path}: ${response.statusCode} ${said}`);
   };
 }

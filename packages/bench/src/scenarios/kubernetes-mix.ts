@@ -32,7 +32,10 @@ interface Kind {
   readonly path: string;
   readonly perSecond: number;
   /** The next request, and what to do with its answer. */
-  readonly next: () => { readonly body: Uint8Array; readonly done?: (answer: Uint8Array) => void };
+  readonly next: () => {
+    readonly body: Uint8Array;
+    readonly done?: (response: Uint8Array) => void;
+  };
 }
 
 interface KindLoad {
@@ -133,10 +136,10 @@ function kindsOf(keysCount: number): readonly Kind[] {
         return {
           body,
           done: (bytes) => {
-            const answer = etcdserverpb.decodeTxnResponse(bytes);
-            newestRevision = answer.header!.revision;
-            const found = answer.responses[0]?.responseRange?.kvs[0]?.modRevision;
-            revisions.set(number, answer.succeeded ? newestRevision : (found ?? 0));
+            const response = etcdserverpb.decodeTxnResponse(bytes);
+            newestRevision = response.header!.revision;
+            const found = response.responses[0]?.responseRange?.kvs[0]?.modRevision;
+            revisions.set(number, response.succeeded ? newestRevision : (found ?? 0));
           },
         };
       },

@@ -137,8 +137,8 @@ async function readMeanwhile(
     const reader = new CountingClient(target.clientPort);
     try {
       while (!over.aborted) {
-        const answerBytes = await reader.read(read);
-        bytes += answerBytes;
+        const responseBytes = await reader.read(read);
+        bytes += responseBytes;
         residentBytes = Math.max(residentBytes, processUsage(target.pid ?? 0)?.residentBytes ?? 0);
       }
     } finally {

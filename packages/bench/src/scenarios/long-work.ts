@@ -132,9 +132,9 @@ async function readJson(port: number, leastBytes: number): Promise<void> {
   const { key, rangeEnd } = prefixRange(PLAIN);
   const asking = request({ host: "127.0.0.1", port, method: "POST", path: "/v3/kv/range" });
   asking.end(`{"key":"${key.toString("base64")}","range_end":"${rangeEnd.toString("base64")}"}`);
-  const [answer] = (await once(asking, "response")) as [IncomingMessage];
+  const [response] = (await once(asking, "response")) as [IncomingMessage];
   let bytes = 0;
-  for await (const chunk of answer as AsyncIterable<Buffer>) bytes += chunk.length;
+  for await (const chunk of response as AsyncIterable<Buffer>) bytes += chunk.length;
   if (bytes < leastBytes)
-    throw new LoadError(`${bytes} bytes of JSON, status ${answer.statusCode}`);
+    throw new LoadError(`${bytes} bytes of JSON, status ${response.statusCode}`);
 }

@@ -18,11 +18,11 @@ export class ScriptedChannel implements Channel {
   receivedCount = 0;
   /** Tells a test that a stream was opened. */
   onStream: (stream: ScriptedStream) => void = () => {};
-  readonly #answer: (call: ScriptedCall) => Uint8Array | CallFailure;
+  readonly #respond: (call: ScriptedCall) => Uint8Array | CallFailure;
   #settleClosed!: () => void;
 
-  constructor(answer: (call: ScriptedCall) => Uint8Array | CallFailure) {
-    this.#answer = answer;
+  constructor(response: (call: ScriptedCall) => Uint8Array | CallFailure) {
+    this.#respond = response;
     this.closed = new Promise((resolve) => {
       this.#settleClosed = resolve;
     });
@@ -33,8 +33,8 @@ export class ScriptedChannel implements Channel {
     request: Uint8Array,
     options: { metadata: CallMetadata; timeoutMs: number | null },
   ): Promise<Uint8Array> {
-    const answer = this.#answer({ path, request, ...options });
-    return answer instanceof CallFailure ? Promise.reject(answer) : Promise.resolve(answer);
+    const response = this.#respond({ path, request, ...options });
+    return response instanceof CallFailure ? Promise.reject(response) : Promise.resolve(response);
   }
 
   stream(path: string, options: { metadata: CallMetadata }): ChannelStream {

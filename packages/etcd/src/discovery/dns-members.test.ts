@@ -42,14 +42,14 @@ function config(peerUrl: string, srvName = ""): Parameters<typeof membersByDns>[
 }
 
 test("members come from the secure service first, then from the plain one", async () => {
-  const asked: string[] = [];
+  const requested: string[] = [];
   const { ports: all } = ports(async (name) => {
-    asked.push(name);
+    requested.push(name);
     const isSecure = name.startsWith("_etcd-server-ssl-");
     return isSecure ? [{ host: "a.test", port: 1 }] : [{ host: "b.test", port: 2 }];
   });
   const found = await membersByDns(config("http://b.test:2", "blue"), all);
-  assert.deepEqual(asked, [
+  assert.deepEqual(requested, [
     "_etcd-server-ssl-blue._tcp.example.test",
     "_etcd-server-blue._tcp.example.test",
   ]);

@@ -17,6 +17,6 @@ export function startWithDiscovery(
     clock: systemClock,
     timers: systemTimers,
     // Loaded lazily, because few startups need discovery.
-    discover: async (...asked) => (await import("./discover.ts")).discover(...asked),
+    discover: async (...requested) => (await import("./discover.ts")).discover(...requested),
   });
 }

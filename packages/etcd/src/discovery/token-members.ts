@@ -75,7 +75,7 @@ export async function membersByToken(
   }
 }
 
-interface Founders {
+interface InitialMembers {
   readonly sizeCount: number;
   /**
    * In registration order. Has more than `sizeCount` entries if some members registered too late.
@@ -112,13 +112,15 @@ class TokenDiscovery {
     this.#checkPlace(await this.#firstLook());
     await this.#client.unary(kv.put, { key: bytes(this.#ownKey), value: bytes(this.#ownUrls) });
     this.#log.info("member registered itself with the discovery service", { key: this.#ownKey });
-    let founders = await this.#founders();
+    let initialMembers = await this.#founders();
     // Another member may have taken the last slot since the first check.
-    this.#checkPlace(founders);
-    if (founders.registered.length < founders.sizeCount) {
-      founders = await this.#waitForOthers(founders);
+    this.#checkPlace(initialMembers);
+    if (initialMembers.registered.length < initialMembers.sizeCount) {
+      initialMembers = await this.#waitForOthers(initialMembers);
     }
-    const members = founders.registered.slice(0, founders.sizeCount).map(({ urls }) => urls);
+    const members = initialMembers.registered
+      .slice(0, initialMembers.sizeCount)
+      .map(({ urls }) => urls);
     checkNames(members);
     return { initialCluster: members.join(","), initialClusterToken: this.#token };
   }
@@ -127,7 +129,7 @@ class TokenDiscovery {
    * Reads the registry, retrying with backoff as etcd does, because members and the service often
    * start together.
    */
-  async #firstLook(): Promise<Founders> {
+  async #firstLook(): Promise<InitialMembers> {
     for (let pauseMs = FIRST_PAUSE_MS; ; pauseMs = Math.min(2 * pauseMs, LONGEST_PAUSE_MS)) {
       try {
         return await this.#founders();
@@ -143,7 +145,7 @@ class TokenDiscovery {
     }
   }
 
-  async #founders(): Promise<Founders> {
+  async #founders(): Promise<InitialMembers> {
     const size = await this.#client.unary(kv.range, { key: bytes(`${this.#prefix}/_config/size`) });
     const [pair] = size.kvs;
     if (pair === undefined) throw new DiscoveryError("size key not found");
@@ -163,7 +165,7 @@ class TokenDiscovery {
   }
 
   /** @throws DiscoveryError if other members have taken all slots. */
-  #checkPlace({ registered, sizeCount }: Founders): void {
+  #checkPlace({ registered, sizeCount }: InitialMembers): void {
     const first = registered.slice(0, sizeCount);
     if (first.length < sizeCount || first.some(({ key }) => key === this.#ownKey)) return;
     throw new DiscoveryError("cluster is full", { isTokenUsed: true });
@@ -172,8 +174,8 @@ class TokenDiscovery {
   /**
    * Waits for the other initial members. There is no timeout, because they may be started by hand.
    */
-  async #waitForOthers(start: Founders): Promise<Founders> {
-    let founders = start;
+  async #waitForOthers(start: InitialMembers): Promise<InitialMembers> {
+    let initialMembers = start;
     const watches = new WatchConnection(this.#client, { requireLeader: false });
     const watch = watches.watch({
       key: bytes(`${this.#prefix}/members/`),
@@ -181,13 +183,13 @@ class TokenDiscovery {
       startRevision: start.revision + 1,
     });
     try {
-      this.#logWaiting(founders);
+      this.#logWaiting(initialMembers);
       for await (const { events, canceled, cancelReason } of watch) {
         if (canceled) throw new DiscoveryError(`waiting for others ended: ${cancelReason}`);
         if (events.length === 0) continue;
-        founders = await this.#founders();
-        if (founders.registered.length >= founders.sizeCount) return founders;
-        this.#logWaiting(founders);
+        initialMembers = await this.#founders();
+        if (initialMembers.registered.length >= initialMembers.sizeCount) return initialMembers;
+        this.#logWaiting(initialMembers);
       }
       throw new DiscoveryError("waiting for others ended");
     } finally {
@@ -195,7 +197,7 @@ class TokenDiscovery {
     }
   }
 
-  #logWaiting({ registered, sizeCount }: Founders): void {
+  #logWaiting({ registered, sizeCount }: InitialMembers): void {
     this.#log.info("found peers from discovery service; waiting for more", {
       "cluster-size": sizeCount,
       "found-peers": registered.length,

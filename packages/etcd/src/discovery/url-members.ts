@@ -13,7 +13,7 @@ import { withoutUrlPasswords } from "@kvorum/base";
 import type { DiscoveredCluster, ServerConfig } from "@kvorum/server";
 import { newBootstrap } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
-import { HttpAsking, withoutCredentials } from "./http-asking.ts";
+import { DiscoveryClientOptions, withoutCredentials } from "./discovery-client.ts";
 
 type Config = Pick<ServerConfig, "name" | "initialAdvertisePeerUrls" | "discovery">;
 
@@ -73,7 +73,7 @@ interface Node {
   readonly nodes?: readonly Node[];
 }
 
-interface Founders {
+interface InitialMembers {
   readonly sizeCount: number;
   /** In creation order. */
   readonly registered: readonly { readonly id: string; readonly urls: string }[];
@@ -84,7 +84,7 @@ interface Founders {
 class UrlDiscovery {
   readonly #log: Logger;
   readonly #token: string;
-  readonly #asking: HttpAsking;
+  readonly #asking: DiscoveryClientOptions;
   readonly #url: string;
   readonly #id: string;
   readonly #ownUrls: string;
@@ -96,7 +96,7 @@ class UrlDiscovery {
     this.#token = url;
     const { url: service, authorization } = withoutCredentials(url);
     this.#url = apiUrl(service);
-    this.#asking = new HttpAsking({ proxy: httpProxy, authorization, log });
+    this.#asking = new DiscoveryClientOptions({ proxy: httpProxy, authorization, log });
     this.#ownUrls = config.initialAdvertisePeerUrls
       .map(({ text }) => `${config.name}=${text}`)
       .sort()
@@ -121,8 +121,8 @@ class UrlDiscovery {
       throw new DiscoveryError(`not registered: ${created.text}`);
     }
     this.#log.info("member registered itself with the discovery service", { id: this.#id });
-    const founders = await this.untilComplete((seen) => this.#checkPlace(seen));
-    return { initialCluster: clusterOf(founders), initialClusterToken: this.#token };
+    const initialMembers = await this.untilComplete((seen) => this.#checkPlace(seen));
+    return { initialCluster: clusterOf(initialMembers), initialClusterToken: this.#token };
   }
 
   /** Whether this member was already registered by an attempt whose response was lost. */
@@ -132,12 +132,14 @@ class UrlDiscovery {
   }
 
   /** @param check - called with the initial members after each poll. */
-  async untilComplete(check: (founders: Founders) => void = () => {}): Promise<Founders> {
+  async untilComplete(
+    check: (initialMembers: InitialMembers) => void = () => {},
+  ): Promise<InitialMembers> {
     for (;;) {
-      const founders = await this.#founders();
-      check(founders);
-      const { registered, sizeCount, index } = founders;
-      if (registered.length >= sizeCount) return founders;
+      const initialMembers = await this.#founders();
+      check(initialMembers);
+      const { registered, sizeCount, index } = initialMembers;
+      if (registered.length >= sizeCount) return initialMembers;
       this.#log.info("found peers from discovery service; waiting for more", {
         "cluster-size": sizeCount,
         "found-peers": registered.length,
@@ -146,7 +148,7 @@ class UrlDiscovery {
     }
   }
 
-  async #founders(): Promise<Founders> {
+  async #founders(): Promise<InitialMembers> {
     const size = await this.#asking.send("GET", `${this.#url}/_config/size`);
     if (size.status === 404) throw new DiscoveryError("size key not found");
     const sizeText = nodeOf(size.text)?.value ?? "";
@@ -164,15 +166,15 @@ class UrlDiscovery {
   }
 
   /** @throws SurplusMember if other members have taken all slots. */
-  #checkPlace(founders: Founders): void {
-    const first = founders.registered.slice(0, founders.sizeCount);
-    if (first.length < founders.sizeCount || first.some(({ id }) => id === this.#id)) return;
-    throw new SurplusMember(clusterOf(founders));
+  #checkPlace(initialMembers: InitialMembers): void {
+    const first = initialMembers.registered.slice(0, initialMembers.sizeCount);
+    if (first.length < initialMembers.sizeCount || first.some(({ id }) => id === this.#id)) return;
+    throw new SurplusMember(clusterOf(initialMembers));
   }
 }
 
 /** @throws DiscoveryError if two initial members have the same name, or one has no URL. */
-function clusterOf({ registered, sizeCount }: Founders): string {
+function clusterOf({ registered, sizeCount }: InitialMembers): string {
   const members = registered.slice(0, sizeCount).map(({ urls }) => urls);
   const names = members.map((urls) => urls.slice(0, urls.indexOf("=")));
   const repeated = names.find((name, i) => names.indexOf(name) !== i);

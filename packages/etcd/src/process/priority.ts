@@ -23,10 +23,10 @@ export interface Ranking {
  * exist and keep their priority. They compile hot code, and at the member's priority they would
  * take CPU time from it.
  */
-const systemRanking: Ranking = {
+const systemPriorities: Ranking = {
   current: () => getPriority(),
   rankThread: setPriority,
-  rankSession: rankOwnSession,
+  rankSession: setSessionPriority,
 };
 
 /**
@@ -35,7 +35,7 @@ const systemRanking: Ranking = {
  * member's niceness. A process started from a shell shares the shell's session, which is left
  * unchanged.
  */
-function rankOwnSession(niceness: number): void {
+function setSessionPriority(niceness: number): void {
   if (process.platform !== "linux") return;
   if (sessionOf(readFileSync("/proc/self/stat", "latin1")) !== process.pid) return;
   try {
@@ -63,7 +63,7 @@ export function sessionOf(stat: string): number {
 export function applyNiceness(
   niceness: number,
   log: Pick<Logger, "info" | "warn">,
-  ranking: Ranking = systemRanking,
+  ranking: Ranking = systemPriorities,
 ): void {
   const isDefault = niceness === DEFAULT_NICENESS;
   if (niceness === 0 || (isDefault && ranking.current() !== 0)) return;

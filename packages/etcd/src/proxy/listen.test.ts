@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { GrpcChannel, GrpcRoutes, Http2Server, systemClock, systemTimers } from "@kvorum/http2";
 import type { ListenTls } from "@kvorum/proxy";
 import { Logger } from "@kvorum/telemetry";
-import { freePorts, OpensslAuthority, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { freePorts, OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { listening } from "./listen.ts";
 
 const log = Logger.create({ level: "fatal", format: "json", sinks: [], clock: systemClock });
@@ -35,10 +35,10 @@ async function echo(port: number, tls?: object): Promise<string> {
     ...(tls === undefined ? {} : { tls }),
   });
   try {
-    const answer = await channel.unary("/test.Echo/Echo", Buffer.from("hello"), {
+    const response = await channel.unary("/test.Echo/Echo", Buffer.from("hello"), {
       timeoutMs: 10_000,
     });
-    return Buffer.from(answer).toString();
+    return Buffer.from(response).toString();
   } finally {
     await channel.close();
   }
@@ -52,7 +52,7 @@ test("listening() serves plain, and under TLS only those whom the authority know
   await plain.stop();
   const directory = TemporaryDirectory.create({ name: "proxy-tls" });
   try {
-    const authority = new OpensslAuthority(directory.path);
+    const authority = new OpensslCa(directory.path);
     const pair = authority.issue({
       name: "proxy",
       commonName: "proxy",

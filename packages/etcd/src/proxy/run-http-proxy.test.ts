@@ -7,8 +7,8 @@ import { createServer as createTlsServer } from "node:tls";
 import { GrpcChannel, GrpcRoutes, Http2Server, systemClock } from "@kvorum/http2";
 import { decideStart } from "@kvorum/server";
 import { Logger } from "@kvorum/telemetry";
-import { freePorts, OpensslAuthority, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
-import { processSurroundings } from "../process/surroundings.ts";
+import { freePorts, OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { processEnvironment } from "../process/environment.ts";
 import { startProxy } from "./run-http-proxy.ts";
 
 async function listen(server: Server): Promise<string> {
@@ -20,7 +20,7 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
   skip: skipWithout("openssl"),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "proxy-user" });
-  const authority = new OpensslAuthority(directory.path);
+  const authority = new OpensslCa(directory.path);
   const routes = new GrpcRoutes();
   routes.unary("/test.Echo/Echo", (request, call) => call.respond(request));
   const http2 = new Http2Server({ routes });
@@ -52,7 +52,7 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
     const pair = authority.issue({ name, commonName, alternativeNames: "IP:127.0.0.1" });
     const [port] = await freePorts(1);
     const decision = decideStart({
-      ...processSurroundings(),
+      ...processEnvironment(),
       argv: [
         ...["etcd", "--proxy=on", `--data-dir=${directory.path}/${name}`],
         ...[`--listen-client-urls=http://127.0.0.1:${port}`, `--initial-cluster=a=${peerUrl}`],
@@ -79,8 +79,8 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
       const channel = await GrpcChannel.connect({ host: "127.0.0.1", port: port! });
       try {
         const limits = { timeoutMs: 30_000 };
-        const answer = await channel.unary("/test.Echo/Echo", Buffer.from("hello"), limits);
-        return [Buffer.from(answer).toString(), warnings];
+        const response = await channel.unary("/test.Echo/Echo", Buffer.from("hello"), limits);
+        return [Buffer.from(response).toString(), warnings];
       } finally {
         await channel.close();
       }
@@ -90,8 +90,8 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
   };
   try {
     assert.deepEqual(await echoThrough(""), ["hello", ""]);
-    const [answer, warnings] = await echoThrough("root");
-    assert.equal(answer, "hello");
+    const [reply, warnings] = await echoThrough("root");
+    assert.equal(reply, "hello");
     assert.match(warnings, /gRPC is forwarded without .*"common-name":"root"/);
     assert.deepEqual(shown, [true, false]);
   } finally {

@@ -5,7 +5,7 @@ import { resolveSrv } from "@kvorum/client";
 import type { TlsPaths } from "@kvorum/net";
 import { PeerRequestError } from "@kvorum/peer";
 import { type RunningProxy, startHttpProxy } from "@kvorum/proxy/http";
-import { openClientDoor, registerProcessMetrics, type ServerConfig } from "@kvorum/server";
+import { openClientListeners, registerProcessMetrics, type ServerConfig } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
 
 /** @throws if the data directory, a certificate or a port cannot be used */
@@ -17,7 +17,7 @@ export function startProxy(config: ServerConfig, log: Logger): Promise<RunningPr
     settings: { ...config.proxy, mode: config.proxy.mode === "readonly" ? "readonly" : "on" },
     tlsPaths: tlsPaths(config),
     initialPeerUrls: () => initialPeerUrls(config, log),
-    listen: (maxConnections) => openClientDoor(config, log, { maxConnections }),
+    listen: (maxConnections) => openClientListeners(config, log, { maxConnections }),
     isPeerRequestError: (error) => error instanceof PeerRequestError,
     registerProcessMetrics,
   });

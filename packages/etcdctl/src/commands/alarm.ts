@@ -21,8 +21,8 @@ export async function disarm(call: CommandCall): Promise<number> {
     const active = await client.unary(maintenance.alarm, {}, options);
     for (const { memberID, alarm } of active.alarms) {
       const action = pb.AlarmAction.DEACTIVATE;
-      const answer = await client.unary(maintenance.alarm, { action, memberID, alarm }, options);
-      disarmed.alarms.push(...answer.alarms);
+      const response = await client.unary(maintenance.alarm, { action, memberID, alarm }, options);
+      disarmed.alarms.push(...response.alarms);
     }
     session.display(alarmRendering(disarmed, session));
   });

@@ -122,12 +122,12 @@ async function refuseOccupied(
   const range = prefixRange(prefix);
   let isOccupied: boolean;
   try {
-    const answer = await client.unary(
+    const response = await client.unary(
       kv.range,
       { ...range, limit: 1 },
       { timeoutMs: session.commandTimeoutMs },
     );
-    isOccupied = answer.kvs.length > 0;
+    isOccupied = response.kvs.length > 0;
   } catch (error) {
     throw callFailed(error);
   }
@@ -284,10 +284,10 @@ async function cleanUp(session: Session, client: Client, prefix: string): Promis
   const { flags, terminal } = session;
   let revision: number;
   try {
-    const answer = await client.unary(kv.deleteRange, prefixRange(prefix), {
+    const response = await client.unary(kv.deleteRange, prefixRange(prefix), {
       timeoutMs: CLEANUP_LIMIT_MS,
     });
-    revision = answer.header?.revision ?? 0;
+    revision = response.header?.revision ?? 0;
   } catch (error) {
     terminal.writeOut(
       `FAIL: Cleanup failed during key deletion: ERROR(${callFailed(error).message})\n`,

@@ -1,7 +1,7 @@
 import { quoteText } from "@kvorum/base";
 import {
   type CommandCall,
-  completionAnswer,
+  completionResponse,
   completionScripts,
   usageText,
 } from "@kvorum/command-line";
@@ -25,6 +25,6 @@ export async function run(call: CommandCall): Promise<number> {
 
 /** `__complete <word...>`: what the last word, unfinished, may become. */
 export async function complete({ path, args, terminal }: CommandCall): Promise<number> {
-  terminal.writeOut(completionAnswer(path[0], args, globalFlags));
+  terminal.writeOut(completionResponse(path[0], args, globalFlags));
   return 0;
 }

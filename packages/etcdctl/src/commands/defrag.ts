@@ -1,7 +1,7 @@
 import { formatDuration } from "@kvorum/base";
 import { maintenance } from "@kvorum/client";
 import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-line";
-import { askEach } from "../each-endpoint.ts";
+import { queryEach } from "../each-endpoint.ts";
 import { clusterEndpoints, withSession } from "../session.ts";
 
 /** `defrag`: one endpoint after the other, whatever happens to one of them. */
@@ -13,7 +13,7 @@ export async function run(call: CommandCall): Promise<number> {
     call,
     async (session) => {
       let failures = 0;
-      await askEach(session, isCluster ? await clusterEndpoints(session) : session.endpoints, {
+      await queryEach(session, isCluster ? await clusterEndpoints(session) : session.endpoints, {
         ask: async (client, endpoint) => {
           const startNs = terminal.monotonicNs();
           await client.unary(maintenance.defragment, {}, { timeoutMs: session.commandTimeoutMs });

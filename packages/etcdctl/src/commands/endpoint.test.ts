@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { errorTable, GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
-import { type Answer, ScriptedMember } from "../testing/scripted-member.ts";
+import { type Responder, ScriptedMember } from "../testing/scripted-member.ts";
 import { runWords } from "../testing/scripted-terminal.ts";
 
 const AUTHENTICATE = "/etcdserverpb.Auth/Authenticate";
 const header = { memberId: 1n };
-const answers: { readonly [path: string]: Answer } = {
+const responses: { readonly [path: string]: Responder } = {
   [AUTHENTICATE]: (call) => call.respond(pb.encodeAuthenticateResponse({ token: "t" })),
   "/etcdserverpb.Maintenance/Status": (call) =>
     call.respond(pb.encodeStatusResponse({ header, version: "3.7.1" })),
@@ -22,7 +22,7 @@ test("commands that ask each endpoint go on behind one where nobody can log in",
   await using broken = await ScriptedMember.start({
     [AUTHENTICATE]: (call) => call.fail(GrpcStatus.Internal, "out of order"),
   });
-  await using member = await ScriptedMember.start(answers);
+  await using member = await ScriptedMember.start(responses);
   const endpoints = `--endpoints=${broken.endpoint},${member.endpoint}`;
   for (const command of commands) {
     const { exit, stdout, stderr } = await runWords([...command, endpoints, ...flags]);
@@ -35,7 +35,7 @@ test("commands that ask each endpoint go on behind one where nobody can log in",
 test("a wrong password ends commands that ask each endpoint", async () => {
   const { status, text } = errorTable.AuthFailed;
   await using member = await ScriptedMember.start({
-    ...answers,
+    ...responses,
     [AUTHENTICATE]: (call) => call.fail(status, text),
   });
   for (const command of commands) {

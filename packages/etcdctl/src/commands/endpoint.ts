@@ -1,7 +1,7 @@
 import { formatDuration, utf8ToBytes } from "@kvorum/base";
 import { kv, maintenance } from "@kvorum/client";
 import { type CommandCall, CommandError, callFailed, ExitCode } from "@kvorum/command-line";
-import { askEach } from "../each-endpoint.ts";
+import { queryEach } from "../each-endpoint.ts";
 import { alarmName } from "../render/alarm.ts";
 import {
   type EndpointHash,
@@ -71,7 +71,7 @@ function isPermissionDenied(cause: unknown): boolean {
 export async function status(call: CommandCall): Promise<number> {
   return await withEndpoints(call, async (session, endpoints) => {
     const results: EndpointStatus[] = [];
-    await askEach(session, endpoints, {
+    await queryEach(session, endpoints, {
       ask: async (client, endpoint) => {
         const options = { timeoutMs: session.commandTimeoutMs };
         results.push({ endpoint, status: await client.unary(maintenance.status, {}, options) });
@@ -93,7 +93,7 @@ export async function hashKv(call: CommandCall): Promise<number> {
   return await withEndpoints(call, async (session, endpoints) => {
     const results: EndpointHash[] = [];
     let lastFailure = "";
-    await askEach(session, endpoints, {
+    await queryEach(session, endpoints, {
       ask: async (client, endpoint) => {
         const options = { timeoutMs: session.commandTimeoutMs };
         const hash = await client.unary(maintenance.hashKv, { revision }, options);

@@ -20,7 +20,7 @@ export async function add(call: CommandCall): Promise<number> {
       name = given.slice(0, colon);
       password = given.slice(colon + 1);
       if (name === "") throw badArguments("empty user name is not allowed");
-    } else password = await askPassword(call, name);
+    } else password = await promptPassword(call, name);
     const response = await client.unary(auth.userAdd, {
       name,
       password,
@@ -89,7 +89,7 @@ export async function list(call: CommandCall): Promise<number> {
 export async function changePassword(call: CommandCall): Promise<number> {
   const name = userName(call, "user passwd command requires user name as its argument");
   return await withClient(call, async (session, client) => {
-    const password = await askPassword(call, name);
+    const password = await promptPassword(call, name);
     const response = await client.unary(auth.userChangePassword, { name, password });
     session.display(
       doneRendering("AuthUserChangePasswordResponse", response, "Password updated", session),
@@ -125,7 +125,7 @@ export async function revokeRole(call: CommandCall): Promise<number> {
 }
 
 /** From the keyboard, twice; or with `--interactive=false` the first word of stdin's first line. */
-async function askPassword(call: CommandCall, name: string): Promise<string> {
+async function promptPassword(call: CommandCall, name: string): Promise<string> {
   const { terminal } = call;
   if (!call.flags.bool("interactive")) {
     return /\S+/.exec(terminal.readLine() ?? "")?.[0] ?? "";

@@ -75,7 +75,7 @@ const LINE_LIMIT_MS = 60_000;
  */
 const PATIENT = { ETCDCTL_DIAL_TIMEOUT: "50s", ETCDCTL_COMMAND_TIMEOUT: "50s" } as const;
 /** How much longer a line may wait that names its own timeouts, when they were too short for it. */
-const MORE_PATIENCE = 20;
+const LONGER_TIMEOUTS = 20;
 /** A member that hangs must not cost the limit for each of a hundred lines. */
 const MAX_UNENDED_LINES = 3;
 
@@ -157,7 +157,7 @@ async function runLine(line: GoldenLine, context: RunContext): Promise<GoldenOut
   return isHurried && outcome.result === "different"
     ? await runLineOnce(line, context, {
         pipedSeconds: OUTPUT_LIMIT_SECONDS,
-        patience: MORE_PATIENCE,
+        patience: LONGER_TIMEOUTS,
       })
     : outcome;
 }

@@ -108,8 +108,8 @@ async function untilReady(child: ChildProcess, port: number): Promise<void> {
 
 async function isHealthy(port: number): Promise<boolean> {
   try {
-    const answer = await fetch(`http://127.0.0.1:${port}/health`);
-    return answer.ok && (await answer.text()).includes("true");
+    const response = await fetch(`http://127.0.0.1:${port}/health`);
+    return response.ok && (await response.text()).includes("true");
   } catch {
     return false; // Not listening yet, or no leader yet.
   }

@@ -3,7 +3,7 @@
 import { createServer, type Server } from "node:net";
 import { GrpcRoutes, Http2Server, type UnaryCall } from "@kvorum/http2";
 
-export type Answer = (call: UnaryCall) => void;
+export type Responder = (call: UnaryCall) => void;
 
 export class ScriptedMember {
   /** `127.0.0.1:port` */
@@ -18,10 +18,10 @@ export class ScriptedMember {
   }
 
   /** @param answers - by path, such as `/etcdserverpb.KV/Put` */
-  static async start(answers: { readonly [path: string]: Answer }): Promise<ScriptedMember> {
+  static async start(responses: { readonly [path: string]: Responder }): Promise<ScriptedMember> {
     const routes = new GrpcRoutes();
-    for (const [path, answer] of Object.entries(answers)) {
-      routes.unary(path, (_message, call) => answer(call));
+    for (const [path, respond] of Object.entries(responses)) {
+      routes.unary(path, (_message, call) => respond(call));
     }
     const http2 = new Http2Server({ routes });
     const listener = createServer((socket) => http2.accept(socket, null));

@@ -2,9 +2,9 @@
 
 import type { Call, Run } from "./command.ts";
 import { ExitCode, plainFailure } from "./failures.ts";
-import { ClusterError, type HttpAnswer, type HttpRequest } from "./http-client.ts";
+import { ClusterError, type HttpRequest, type HttpResponse } from "./http-client.ts";
 import { jsonBody } from "./member-commands.ts";
-import { askPassword, synchronise } from "./session.ts";
+import { promptPassword, synchronise } from "./session.ts";
 
 interface Role {
   readonly role: string;
@@ -24,7 +24,9 @@ export const userAdd: Run = async (call) => {
   const user = colon < 0 ? given : given.slice(0, colon);
   await synchronise(call.session, call.globals);
   const password =
-    colon < 0 ? await askPassword(call.session.terminal, "New password: ") : given.slice(colon + 1);
+    colon < 0
+      ? await promptPassword(call.session.terminal, "New password: ")
+      : given.slice(colon + 1);
   await send(call, { method: "PUT", path: itemPath(USERS, user), ...jsonBody({ user, password }) });
   return done(call, `User ${user} created`);
 };
@@ -32,8 +34,8 @@ export const userAdd: Run = async (call) => {
 export const userGet: Run = async (call) => {
   const user = onlyArgument(call, "Please provide a username");
   await synchronise(call.session, call.globals);
-  const answer = await send(call, { method: "GET", path: itemPath(USERS, user) });
-  const { roles = [] } = JSON.parse(answer.body) as { roles?: readonly Role[] };
+  const response = await send(call, { method: "GET", path: itemPath(USERS, user) });
+  const { roles = [] } = JSON.parse(response.body) as { roles?: readonly Role[] };
   const names = roles.map(({ role }) => role);
   // As many blanks more as there are roles: scripts split at blanks.
   return done(call, `User: ${user}\nRoles: ${" ".repeat(names.length)}${names.join(" ")}`);
@@ -42,8 +44,8 @@ export const userGet: Run = async (call) => {
 export const userList: Run = async (call) => {
   if (call.args.length > 0) throw plainFailure("No arguments accepted");
   await synchronise(call.session, call.globals);
-  const answer = await send(call, { method: "GET", path: USERS });
-  const { users } = JSON.parse(answer.body) as { users: readonly { user: string }[] | null };
+  const response = await send(call, { method: "GET", path: USERS });
+  const { users } = JSON.parse(response.body) as { users: readonly { user: string }[] | null };
   for (const { user } of users ?? []) call.session.terminal.writeOut(`${user}\n`);
   return ExitCode.Success;
 };
@@ -63,7 +65,7 @@ export const userPassword: Run = async (call) => {
   if (known.status === 404 && known.body.includes(`User ${user} does not exist`)) {
     throw plainFailure(`auth: User ${user} does not exist.`);
   }
-  const password = await askPassword(call.session.terminal, "New password: ");
+  const password = await promptPassword(call.session.terminal, "New password: ");
   await send(call, { method: "PUT", path: itemPath(USERS, user), ...jsonBody({ user, password }) });
   return done(call, "Password updated");
 };
@@ -99,8 +101,8 @@ export const roleAdd: Run = async (call) => {
 export const roleGet: Run = async (call) => {
   const name = onlyArgument(call, "Please provide a role name");
   await synchronise(call.session, call.globals);
-  const answer = await send(call, { method: "GET", path: itemPath(ROLES, name) });
-  const { role, permissions } = JSON.parse(answer.body) as Role;
+  const response = await send(call, { method: "GET", path: itemPath(ROLES, name) });
+  const { role, permissions } = JSON.parse(response.body) as Role;
   const { read, write } = permissions.kv;
   const lines = (patterns: readonly string[] | null) => (patterns ?? []).map((text) => `\t${text}`);
   const text = [`Role: ${role}`, "KV Read:", ...lines(read), "KV Write:", ...lines(write)];
@@ -110,9 +112,9 @@ export const roleGet: Run = async (call) => {
 export const roleList: Run = async (call) => {
   if (call.args.length > 0) throw plainFailure("No arguments accepted");
   await synchronise(call.session, call.globals);
-  const answer = await ask(call, { method: "GET", path: ROLES });
-  if (answer.status !== 200) throw plainFailure(`unexpected status code ${answer.status}`);
-  const { roles } = JSON.parse(answer.body) as { roles: readonly Role[] };
+  const response = await ask(call, { method: "GET", path: ROLES });
+  if (response.status !== 200) throw plainFailure(`unexpected status code ${response.status}`);
+  const { roles } = JSON.parse(response.body) as { roles: readonly Role[] };
   for (const { role } of roles) call.session.terminal.writeOut(`${role}\n`);
   return ExitCode.Success;
 };
@@ -182,7 +184,7 @@ function done({ session }: Call, text: string): number {
   return ExitCode.Success;
 }
 
-async function ask({ session }: Call, request: HttpRequest): Promise<HttpAnswer> {
+async function ask({ session }: Call, request: HttpRequest): Promise<HttpResponse> {
   try {
     return await session.client.send(request);
   } catch (error) {
@@ -192,16 +194,16 @@ async function ask({ session }: Call, request: HttpRequest): Promise<HttpAnswer>
 }
 
 /** @throws Failure with the server's message for everything but success. */
-async function send(call: Call, request: HttpRequest): Promise<HttpAnswer> {
-  const answer = await ask(call, request);
-  if (answer.status < 300) return answer;
+async function send(call: Call, request: HttpRequest): Promise<HttpResponse> {
+  const response = await ask(call, request);
+  if (response.status < 300) return response;
   let message: unknown;
   try {
-    ({ message } = JSON.parse(answer.body) as { message: unknown });
+    ({ message } = JSON.parse(response.body) as { message: unknown });
   } catch {
     // Not an answer of etcd: its status says more.
   }
   throw plainFailure(
-    typeof message === "string" ? message : `unexpected status code ${answer.status}`,
+    typeof message === "string" ? message : `unexpected status code ${response.status}`,
   );
 }

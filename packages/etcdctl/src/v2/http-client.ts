@@ -16,7 +16,7 @@ export interface HttpRequest {
   readonly isOnce?: boolean;
 }
 
-export interface HttpAnswer {
+export interface HttpResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
@@ -97,7 +97,7 @@ export class HttpClient {
   }
 
   /** @throws ClusterError, DeadlineError, or for `isOnce` the plain error of the first member. */
-  async send(request: HttpRequest): Promise<HttpAnswer> {
+  async send(request: HttpRequest): Promise<HttpResponse> {
     const { endpoints } = this.#options;
     const errors: string[] = [];
     for (let i = 0; i < endpoints.length; i++) {
@@ -105,15 +105,15 @@ export class HttpClient {
       const endpoint = endpoints[place]!;
       let problem: string;
       try {
-        const answer = await this.sendTo(endpoint, request);
-        if (answer.status < 500) {
+        const response = await this.sendTo(endpoint, request);
+        if (response.status < 500) {
           this.#first = place;
-          return answer;
+          return response;
         }
         problem =
-          answer.status === 500 || answer.status === 503
+          response.status === 500 || response.status === 503
             ? `client: etcd member ${endpoint} has no leader`
-            : `client: etcd member ${endpoint} returns server error [${STATUS_CODES[answer.status]}]`;
+            : `client: etcd member ${endpoint} returns server error [${STATUS_CODES[response.status]}]`;
       } catch (error) {
         if (!(error instanceof Error) || error instanceof DeadlineError) throw error;
         problem = error.message;
@@ -125,7 +125,7 @@ export class HttpClient {
   }
 
   /** Sends to one member. Rejects with an Error that says why it could not be reached. */
-  async sendTo(endpoint: string, request: HttpRequest): Promise<HttpAnswer> {
+  async sendTo(endpoint: string, request: HttpRequest): Promise<HttpResponse> {
     const { credentials, deadlineMs, now, debug, headerTimeoutMs } = this.#options;
     const url = urlOf(endpoint, request);
     const data = request.body === undefined ? "" : ` -d ${JSON.stringify(request.body)}`;

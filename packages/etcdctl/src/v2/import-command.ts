@@ -6,7 +6,7 @@ import type { Call, Run } from "./command.ts";
 import { ExitCode, keyFailure, plainFailure } from "./failures.ts";
 import { keyPath } from "./key-commands.ts";
 import { OldSnapshot, SnapshotError, type SnapshotNode } from "./old-snapshot.ts";
-import { parseAnswer } from "./response.ts";
+import { parseResponse } from "./response.ts";
 import { synchronise } from "./session.ts";
 
 /** Keys that would end during the move, or soon after it, live this long. */
@@ -103,7 +103,7 @@ class Copying {
       form.set("ttl", String(Math.max(left, SHORTEST_TTL_SECONDS)));
     }
     const request = { method: "PUT", path: keyPath(path), body: String(form) } as const;
-    const { refusal } = parseAnswer(await client.send(request));
+    const { refusal } = parseResponse(await client.send(request));
     if (refusal !== null) throw new Error(refusal);
     this.keysCount++;
   }

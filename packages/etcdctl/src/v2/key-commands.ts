@@ -155,8 +155,8 @@ async function send(
 ): Promise<KeyResponse> {
   await synchronise(call.session, call.globals);
   try {
-    const answer = await call.session.client.send({ ...request, path: keyPath(key) });
-    return readResponse(answer);
+    const response = await call.session.client.send({ ...request, path: keyPath(key) });
+    return readResponse(response);
   } catch (error) {
     if (error instanceof Failure) throw error;
     throw connectionFailure(error, ExitCode.ServerError);

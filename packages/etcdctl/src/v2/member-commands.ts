@@ -2,7 +2,7 @@
 
 import type { Call, Run } from "./command.ts";
 import { ExitCode, Failure, plainFailure } from "./failures.ts";
-import { ClusterError, type HttpAnswer, type HttpRequest } from "./http-client.ts";
+import { ClusterError, type HttpRequest, type HttpResponse } from "./http-client.ts";
 import { connectionFailure, synchronise } from "./session.ts";
 
 interface Member {
@@ -23,8 +23,8 @@ export const list: Run = async (call) => {
   const members = await readMembers(call);
   let leader: Member;
   try {
-    const answer = await call.session.client.send({ method: "GET", path: "/v2/members/leader" });
-    leader = JSON.parse(answer.body) as Member;
+    const response = await call.session.client.send({ method: "GET", path: "/v2/members/leader" });
+    leader = JSON.parse(response.body) as Member;
   } catch (error) {
     if (!(error instanceof Error)) throw error;
     throw plainFailure(`Failed to get leader:  ${error.message}`);
@@ -47,13 +47,13 @@ export const add: Run = async (call) => {
     throw plainFailure("Provide a name and a single member peerURL");
   }
   await synchronise(call.session, call.globals);
-  const answer = await send(call, {
+  const response = await send(call, {
     method: "POST",
     path: "/v2/members",
     ...jsonBody({ peerURLs: [peerUrl] }),
   });
-  if (answer.status !== 201) throw refusal(answer, [400, 409]);
-  const added = JSON.parse(answer.body) as Member;
+  if (response.status !== 201) throw refusal(response, [400, 409]);
+  const added = JSON.parse(response.body) as Member;
   const cluster = (await readMembers(call)).flatMap((member) =>
     member.peerURLs.map((url) => `${member.id === added.id ? name : member.name}=${url}`),
   );
@@ -87,9 +87,9 @@ export const remove: Run = async (call) => {
           `For more details, read the documentation at ${REMOVAL_GUIDE}\n\n`;
     throw plainFailure(`${hint}Couldn't find a member in the cluster with an ID of ${id}.`);
   }
-  const answer = await send(call, { method: "DELETE", path: `/v2/members/${id}` });
-  if (answer.status !== 204 && answer.status !== 410) {
-    const { message } = refusal(answer, []);
+  const response = await send(call, { method: "DELETE", path: `/v2/members/${id}` });
+  if (response.status !== 204 && response.status !== 410) {
+    const { message } = refusal(response, []);
     throw new Failure(
       ExitCode.BadArguments,
       `Received an error trying to remove member ${id}: ${message.trimEnd()}`,
@@ -108,12 +108,12 @@ export const update: Run = async (call) => {
     );
   }
   await synchronise(call.session, call.globals);
-  const answer = await send(call, {
+  const response = await send(call, {
     method: "PUT",
     path: `/v2/members/${encodeURIComponent(id)}`,
     ...jsonBody({ peerURLs: urls.split(",") }),
   });
-  if (answer.status !== 204) throw refusal(answer, [400, 404, 409]);
+  if (response.status !== 204) throw refusal(response, [400, 404, 409]);
   call.session.terminal.writeOut(`Updated member with ID ${id} in cluster\n`);
   return ExitCode.Success;
 };
@@ -158,11 +158,11 @@ async function isHealthy({ session }: Call, { id, clientURLs }: Member): Promise
     return false;
   }
   for (const url of clientURLs) {
-    let answer: HttpAnswer;
+    let response: HttpResponse;
     let health: unknown;
     try {
-      answer = await client.sendTo(url, { method: "GET", path: "/health" });
-      ({ health } = JSON.parse(answer.body) as { health: unknown });
+      response = await client.sendTo(url, { method: "GET", path: "/health" });
+      ({ health } = JSON.parse(response.body) as { health: unknown });
     } catch (error) {
       if (!(error instanceof Error)) throw error;
       terminal.writeOut(`failed to check the health of member ${id} on ${url}: ${error.message}\n`);
@@ -181,16 +181,16 @@ async function readMembers(
   call: Call,
   exitCode: number = ExitCode.BadArguments,
 ): Promise<readonly Member[]> {
-  const answer = await send(call, { method: "GET", path: "/v2/members" }, exitCode);
-  if (answer.status !== 200) throw refusal(answer, []);
-  return (JSON.parse(answer.body) as { members: Member[] }).members;
+  const response = await send(call, { method: "GET", path: "/v2/members" }, exitCode);
+  if (response.status !== 200) throw refusal(response, []);
+  return (JSON.parse(response.body) as { members: Member[] }).members;
 }
 
 async function send(
   { session }: Call,
   request: HttpRequest,
   exitCode: number = ExitCode.BadArguments,
-): Promise<HttpAnswer> {
+): Promise<HttpResponse> {
   try {
     return await session.client.send(request);
   } catch (error) {
@@ -203,16 +203,16 @@ async function send(
 }
 
 /** @param told - statuses whose message is shown; of others, the status. */
-export function refusal(answer: HttpAnswer, told: readonly number[]): Failure {
-  if (told.includes(answer.status)) {
+export function refusal(response: HttpResponse, reported: readonly number[]): Failure {
+  if (reported.includes(response.status)) {
     try {
-      const { message } = JSON.parse(answer.body) as { message: unknown };
+      const { message } = JSON.parse(response.body) as { message: unknown };
       if (typeof message === "string") return plainFailure(message);
     } catch {
       // Not an answer of etcd: its status says more.
     }
   }
-  return plainFailure(`unexpected status code ${answer.status}`);
+  return plainFailure(`unexpected status code ${response.status}`);
 }
 
 export function jsonBody(value: object): { body: string; contentType: string } {

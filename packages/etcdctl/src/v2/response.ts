@@ -2,7 +2,7 @@
 
 import { jsonString, type Terminal } from "@kvorum/command-line";
 import { ExitCode, keyFailure } from "./failures.ts";
-import type { HttpAnswer } from "./http-client.ts";
+import type { HttpResponse } from "./http-client.ts";
 
 export interface KeyNode {
   readonly key?: string;
@@ -24,20 +24,20 @@ export interface KeyResponse {
 }
 
 /** @throws Failure for an error of the server. */
-export function readResponse(answer: HttpAnswer): KeyResponse {
-  const { body, refusal } = parseAnswer(answer);
+export function readResponse(response: HttpResponse): KeyResponse {
+  const { body, refusal } = parseResponse(response);
   if (refusal !== null) throw keyFailure(ExitCode.ServerError, refusal);
-  const index = answer.headers["x-etcd-index"];
+  const index = response.headers["x-etcd-index"];
   return { ...(body as unknown as KeyResponse), index: typeof index === "string" ? index : "0" };
 }
 
 /** The refusal is the server's error as text, or null. */
-export function parseAnswer(answer: HttpAnswer): { body: object; refusal: string | null } {
+export function parseResponse(response: HttpResponse): { body: object; refusal: string | null } {
   let body: { readonly [name: string]: unknown };
   try {
-    body = JSON.parse(answer.body) as typeof body;
+    body = JSON.parse(response.body) as typeof body;
   } catch {
-    return { body: {}, refusal: `unexpected status code ${answer.status}` };
+    return { body: {}, refusal: `unexpected status code ${response.status}` };
   }
   const { errorCode, message, cause = "", index } = body;
   const isRefused = errorCode !== undefined;

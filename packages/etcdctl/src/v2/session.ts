@@ -44,8 +44,8 @@ export async function synchronise(session: Session, options: Options): Promise<v
     if (isDebugging) terminal.writeError(`start to sync cluster using endpoints(${given})\n`);
     let urls: readonly string[] | null;
     try {
-      const answer = await client.send({ method: "GET", path: "/v2/members" });
-      urls = answer.status === 200 ? clientUrlsOf(answer.body) : null;
+      const response = await client.send({ method: "GET", path: "/v2/members" });
+      urls = response.status === 200 ? clientUrlsOf(response.body) : null;
     } catch (error) {
       // An endpoint that is no URL of a host is told by the command's own request.
       const isUrlWrong =
@@ -145,9 +145,9 @@ async function credentialsOf(
   if (text === "") return null;
   const colon = text.indexOf(":");
   if (colon >= 0) return { name: text.slice(0, colon), password: text.slice(colon + 1) };
-  return { name: text, password: await askPassword(terminal, "Password: ") };
+  return { name: text, password: await promptPassword(terminal, "Password: ") };
 }
 
-export async function askPassword(terminal: Terminal, prompt: string): Promise<string> {
+export async function promptPassword(terminal: Terminal, prompt: string): Promise<string> {
   return (await terminal.readSecret(prompt)) ?? "";
 }

@@ -68,14 +68,14 @@ async function* events({ session, options, globals }: Call, key: string) {
     });
     let event: KeyResponse;
     try {
-      const answer = await client.send({
+      const response = await client.send({
         method: "GET",
         path: keyPath(key),
         query: String(query),
       });
       // A member that stops ends its watches without an event.
-      if (answer.status === 200 && answer.body.trim() === "") continue;
-      event = readResponse(answer);
+      if (response.status === 200 && response.body.trim() === "") continue;
+      event = readResponse(response);
     } catch (error) {
       throw connectionFailure(error, ExitCode.ServerError);
     }

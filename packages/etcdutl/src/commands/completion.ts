@@ -1,5 +1,5 @@
 import { quoteText } from "@kvorum/base";
-import { type CommandCall, completionAnswer, completionScripts } from "@kvorum/command-line";
+import { type CommandCall, completionResponse, completionScripts } from "@kvorum/command-line";
 import { FrameworkError, requireArguments } from "../framework-error.ts";
 import { globalFlags } from "../global-flags.ts";
 
@@ -18,6 +18,6 @@ export async function run(call: CommandCall): Promise<number> {
 
 /** `__complete <word...>`: prints the completions for the last, partial argument. */
 export async function complete({ path, args, terminal }: CommandCall): Promise<number> {
-  terminal.writeOut(completionAnswer(path[0], args, globalFlags));
+  terminal.writeOut(completionResponse(path[0], args, globalFlags));
   return 0;
 }

@@ -11,7 +11,7 @@ import { NodeFileSystem } from "@kvorum/storage";
 import { databasePath, openMemberDatabase } from "../database/member-database.ts";
 import { requireArguments, requireFlags } from "../framework-error.ts";
 import { type LogFields, writeLog } from "../log-line.ts";
-import { foreseen } from "./foreseen.ts";
+import { foreseen } from "./expected-errors.ts";
 
 /** `defrag --data-dir <dir>` */
 export async function run(call: CommandCall): Promise<number> {

@@ -8,7 +8,7 @@ import {
 import { RequestError } from "@kvorum/proto";
 import { loadState, runToEnd } from "../database/load-state.ts";
 import { requireArguments } from "../framework-error.ts";
-import { foreseen } from "./foreseen.ts";
+import { foreseen } from "./expected-errors.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";

@@ -26,7 +26,7 @@ import {
   schemaVersionText,
   setSchemaVersion,
 } from "../migrate/schema.ts";
-import { foreseen } from "./foreseen.ts";
+import { foreseen } from "./expected-errors.ts";
 import { requireFile } from "./open-file.ts";
 
 /** `migrate --data-dir <dir> --target-version X.Y` */

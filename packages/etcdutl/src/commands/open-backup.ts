@@ -4,7 +4,7 @@ import { type CommandCall, CommandError, ExitCode, Progress } from "@kvorum/comm
 import { NodeFileSystem } from "@kvorum/storage";
 import { RestoreError } from "../restore/restore-error.ts";
 import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";
-import { foreseen } from "./foreseen.ts";
+import { foreseen } from "./expected-errors.ts";
 import { type LockedFile, openToRead } from "./open-file.ts";
 
 /**

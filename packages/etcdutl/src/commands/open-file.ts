@@ -9,7 +9,7 @@ import { BBOLT_FILE, type FileSystem, LMDB_FILE, NodeFileSystem } from "@kvorum/
 import { type DatabaseFile, openDatabaseFile } from "../database/database-file.ts";
 import { type FileLock, lockDatabase } from "../database/file-lock.ts";
 import { writeLog } from "../log-line.ts";
-import { foreseen } from "./foreseen.ts";
+import { foreseen } from "./expected-errors.ts";
 
 /**
  * The file that the command's argument names. Runbooks for Go etcd pass `member/snap/db`, which a

@@ -13,7 +13,7 @@ import { newCluster } from "../restore/new-cluster.ts";
 import { checkTargets, leaveMark, restore } from "../restore/restore.ts";
 import { RestoreError } from "../restore/restore-error.ts";
 import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";
-import { foreseen } from "./foreseen.ts";
+import { foreseen } from "./expected-errors.ts";
 import { databaseArgument, openToRead } from "./open-file.ts";
 import { parseRelease } from "./parse-release.ts";
 

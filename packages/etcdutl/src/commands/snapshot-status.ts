@@ -12,7 +12,7 @@ import {
 import { fastCrc32c } from "@kvorum/storage";
 import { type DatabaseFile, lastRevision } from "../database/database-file.ts";
 import { loadState } from "../database/load-state.ts";
-import { foreseen } from "./foreseen.ts";
+import { foreseen } from "./expected-errors.ts";
 import { openBackup } from "./open-backup.ts";
 import { databaseArgument, requireFile } from "./open-file.ts";
 import { outputFormat } from "./output-format.ts";

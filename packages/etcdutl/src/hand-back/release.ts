@@ -108,8 +108,8 @@ export class Release {
   #v2Refusal(data: Uint8Array): string | null {
     const { command } = decodeV2Request(data);
     if (command.kind === "version") {
-      const refusal = this.#versionRefusal(command.version);
-      if (refusal !== null) return refusal;
+      const rejection = this.#versionRefusal(command.version);
+      if (rejection !== null) return rejection;
     }
     if (this.minor >= 7) return "it is a v2 request";
     const isSetter = command.kind === "version" || command.kind === "attributes";

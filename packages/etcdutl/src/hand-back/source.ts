@@ -1,6 +1,6 @@
 /**
  * The input of a hand-back: the data directory of a stopped Kvorum member. It is locked against
- * both Kvorum and Go members and is never written. See running-source.ts for running members.
+ * both Kvorum and Go members and is never written. See live-source.ts for running members.
  */
 
 import { join } from "node:path";

@@ -36,7 +36,7 @@ export interface NewCluster {
 export async function newCluster(flags: ClusterFlags): Promise<NewCluster> {
   const cluster = parseInitialCluster(flags.initialCluster);
   const peerUrls = parseMemberUrls(flags.peerUrls).map(splitUrl);
-  const refusal = await bootstrapRefusal(
+  const rejection = await bootstrapRefusal(
     {
       name: flags.name,
       state: "new",
@@ -45,7 +45,7 @@ export async function newCluster(flags: ClusterFlags): Promise<NewCluster> {
     },
     async (hostname) => (await lookup(hostname)).address,
   );
-  if (refusal !== null) throw new RestoreError(refusal);
+  if (rejection !== null) throw new RestoreError(rejection);
   const sha1 = (bytes: Uint8Array): Uint8Array => createHash("sha1").update(bytes).digest();
   const members = [...cluster]
     .map(([name, urls]) => ({

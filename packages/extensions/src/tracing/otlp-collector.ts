@@ -44,11 +44,11 @@ export class OtlpCollector implements Collector {
     try {
       const channel = await this.#connected();
       const request = encodeExportRequest(resource, scope, spans);
-      const answer = await channel.unary(EXPORT_PATH, request, {
+      const response = await channel.unary(EXPORT_PATH, request, {
         timeoutMs: EXPORT_TIMEOUT_MS,
         signal: this.#closing.signal,
       });
-      return decodeExportResponse(answer);
+      return decodeExportResponse(response);
     } catch (error) {
       if (!(error instanceof GrpcError) || WORTH_REPEATING.has(error.status)) throw error;
       return { rejected: spans.length, reason: error.message };

@@ -32,10 +32,10 @@ export function encodeExportRequest(
 }
 
 /** Decodes how many spans of an accepted request the collector rejected, and why. */
-export function decodeExportResponse(answer: Uint8Array): { rejected: number; reason: string } {
+export function decodeExportResponse(response: Uint8Array): { rejected: number; reason: string } {
   const result = { rejected: 0, reason: "" };
-  const reader = new Reader(answer);
-  while (reader.position < answer.length) {
+  const reader = new Reader(response);
+  while (reader.position < response.length) {
     const tag = reader.tag();
     if (tag >>> 3 === 1) readPartialSuccess(reader.bytes(), result);
     else reader.skip(tag);

@@ -10,7 +10,7 @@ class Site {
   readonly time = new FakeTime();
   readonly dropped = new Counter();
   readonly batches: string[][] = [];
-  answer: () => Promise<Delivery> = async () => ({ rejected: 0, reason: "" });
+  respond: () => Promise<Delivery> = async () => ({ rejected: 0, reason: "" });
   isClosed = false;
   readonly exporter = new SpanExporter({
     timers: this.time,
@@ -18,9 +18,9 @@ class Site {
     logger: Logger.create({ level: "fatal", format: "json", sinks: [], clock: this.time }),
     collector: {
       deliver: async (spans) => {
-        const answer = await this.answer();
+        const response = await this.respond();
         this.batches.push(spans.map(({ name }) => name));
-        return answer;
+        return response;
       },
       close: async () => {
         this.isClosed = true;
@@ -52,12 +52,12 @@ test("spans wait for others, but not when a batch is full", async () => {
 
 test("a collector that is away costs the oldest spans, and gets the others later", async () => {
   const site = new Site();
-  site.answer = away;
+  site.respond = away;
   site.add(1, "old");
   await site.time.advanceSettled(10 * BATCH_INTERVAL_MS);
   site.add(MAX_QUEUED_SPANS, "new");
   assert.equal(site.dropped.value, BATCH_SPANS);
-  site.answer = async () => ({ rejected: 0, reason: "" });
+  site.respond = async () => ({ rejected: 0, reason: "" });
   await site.time.advanceSettled(100 * BATCH_INTERVAL_MS);
   const delivered = site.batches.flat();
   assert.equal(delivered.length, MAX_QUEUED_SPANS + 1 - BATCH_SPANS);
@@ -66,7 +66,7 @@ test("a collector that is away costs the oldest spans, and gets the others later
 
 test("what a collector refuses is counted and not sent again", async () => {
   const site = new Site();
-  site.answer = async () => ({ rejected: 2, reason: "too old" });
+  site.respond = async () => ({ rejected: 2, reason: "too old" });
   site.add(3);
   await site.time.advanceSettled(10 * BATCH_INTERVAL_MS);
   assert.equal(site.dropped.value, 2);
@@ -81,7 +81,7 @@ test("the end waits for the last spans, but not for long", async () => {
   assert.ok(prompt.isClosed);
 
   const silent = new Site();
-  silent.answer = () => new Promise(() => {});
+  silent.respond = () => new Promise(() => {});
   silent.add(3);
   const closed = silent.exporter.close();
   await silent.time.advanceSettled(BATCH_INTERVAL_MS);
@@ -89,7 +89,7 @@ test("the end waits for the last spans, but not for long", async () => {
   assert.ok(silent.isClosed);
 
   const refusing = new Site();
-  refusing.answer = away;
+  refusing.respond = away;
   refusing.add(3);
   await refusing.exporter.close();
   assert.equal(refusing.dropped.value, 3);

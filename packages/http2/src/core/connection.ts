@@ -32,7 +32,7 @@ import { MemoryAccount, type MemoryBudget } from "./memory-account.ts";
 import type { Http2Counters, LimitName } from "./observer.ts";
 import type { BufferPool, OutputBuffer } from "./output-buffer.ts";
 import { DEFAULT_WINDOW_BYTES, ErrorCode } from "./protocol.ts";
-import { type CreditSink, ReceiveCredit } from "./receive-credit.ts";
+import { ReceiveWindow, type WindowUpdateSink } from "./receive-window.ts";
 import type { ConnectionRole } from "./role.ts";
 import { SendFlow, type SendSink } from "./send-flow.ts";
 import type { Http2Stream } from "./stream.ts";
@@ -47,10 +47,10 @@ import { TokenBucket } from "./token-bucket.ts";
  */
 export interface ConnectionHost {
   /**
-   * Output is available. If it completes a response (`isAnswer`), take it before the current
+   * Output is available. If it completes a response (`isResponse`), take it before the current
    * event-loop iteration ends. Each kind of notification fires once until the output is taken.
    */
-  outputReady(isAnswer: boolean): void;
+  outputReady(isResponse: boolean): void;
   /**
    * The input budget for this event-loop iteration is used up; call `resume` in a later one. Called
    * only once until then.
@@ -75,14 +75,14 @@ export interface ConnectionOptions {
   readonly nowMs: number;
 }
 
-export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendSink {
+export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink, SendSink {
   readonly limits: Http2Limits;
   readonly counters: Http2Counters;
   readonly wheel: TimerWheel;
   readonly streams = new StreamTable();
   readonly writer: FrameWriter;
   readonly sending: SendFlow;
-  readonly credit: ReceiveCredit;
+  readonly credit: ReceiveWindow;
   nowMs: number;
   nowTick: number;
   /** True while the server is shutting down. Stalled requests then time out sooner. */
@@ -118,11 +118,11 @@ export class Http2Connection implements StreamHost, FrameHost, CreditSink, SendS
     this.#startedMs = nowMs;
     this.#memory = new MemoryAccount(options.memory, options.host);
     this.#keepAlive = new KeepAlive(limits, nowMs);
-    this.credit = new ReceiveCredit(limits, this);
+    this.credit = new ReceiveWindow(limits, this);
     this.writer = new FrameWriter({
       pool,
       nowMs,
-      onReady: (isAnswer) => this.#host.outputReady(isAnswer),
+      onReady: (isResponse) => this.#host.outputReady(isResponse),
     });
     this.sending = new SendFlow({ limits, writer: this.writer, sink: this });
     this.#glitches = new TokenBucket({

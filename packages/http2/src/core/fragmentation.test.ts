@@ -117,12 +117,12 @@ test("any way of cutting the bytes gives the same frames back", () => {
     for (const maxPiece of [1, 7, 60, 1_000]) {
       const cut = new ServerHarness({ routes: echoRoutes(), isRaw: true });
       for (let at = 0; at < bytes.length; ) {
-        const piece = 1 + random.below(maxPiece);
+        const part = 1 + random.below(maxPiece);
         // The piece is overwritten afterwards: nobody may have kept a view of it.
-        const chunk = bytes.slice(at, at + piece);
+        const chunk = bytes.slice(at, at + part);
         cut.send(chunk);
         chunk.fill(0xff);
-        at += piece;
+        at += part;
       }
       assert.deepEqual(outcome(cut), expected, `seed ${seed} round ${round} pieces of ${maxPiece}`);
       if (cut.connection.streams.size === 0) assert.equal(cut.memory.usedBytes, 0);
@@ -141,9 +141,9 @@ test("views into the chunk do not survive it", () => {
     whole.send(bytes);
     const reused = new ServerHarness({ routes: echoRoutes(), isRaw: true });
     for (let at = 0; at < bytes.length; at += 500) {
-      const piece = bytes.subarray(at, at + 500);
-      shared.set(piece);
-      reused.connection.receive(shared.subarray(0, piece.length), reused.time.monotonicMs());
+      const chunk = bytes.subarray(at, at + 500);
+      shared.set(chunk);
+      reused.connection.receive(shared.subarray(0, chunk.length), reused.time.monotonicMs());
       shared.fill(0xee);
       reused.settle();
     }

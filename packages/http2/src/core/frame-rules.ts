@@ -34,7 +34,7 @@ import {
   FRAME_SETTINGS,
   FRAME_WINDOW_UPDATE,
 } from "./protocol.ts";
-import type { ReceiveCredit } from "./receive-credit.ts";
+import type { ReceiveWindow } from "./receive-window.ts";
 import type { ConnectionRole } from "./role.ts";
 import type { SendFlow } from "./send-flow.ts";
 import type { Http2Stream } from "./stream.ts";
@@ -63,7 +63,7 @@ export interface FrameRulesOptions {
   readonly limits: Http2Limits;
   readonly counters: Http2Counters;
   readonly streams: StreamTable;
-  readonly credit: ReceiveCredit;
+  readonly credit: ReceiveWindow;
   readonly sending: SendFlow;
   readonly writer: FrameWriter;
   readonly keepAlive: KeepAlive;
@@ -82,7 +82,7 @@ export class FrameRules implements FrameSink {
   readonly #limits: Http2Limits;
   readonly #counters: Http2Counters;
   readonly #streams: StreamTable;
-  readonly #credit: ReceiveCredit;
+  readonly #credit: ReceiveWindow;
   readonly #sending: SendFlow;
   readonly #writer: FrameWriter;
   readonly #keepAlive: KeepAlive;

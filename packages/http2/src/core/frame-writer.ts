@@ -31,9 +31,9 @@ export class FrameWriter {
   inFlightBytes = 0;
   /** When the socket last accepted data or started to block. */
   progressMs: number;
-  readonly #onReady: (isAnswer: boolean) => void;
+  readonly #onReady: (isResponse: boolean) => void;
   #isAnnounced = false;
-  #isAnswerAnnounced = false;
+  #isResponseAnnounced = false;
 
   /**
    * `onReady` is called when output becomes available, and when the output completes a response.
@@ -41,7 +41,7 @@ export class FrameWriter {
    */
   constructor(options: {
     pool: BufferPool;
-    onReady: (isAnswer: boolean) => void;
+    onReady: (isResponse: boolean) => void;
     nowMs: number;
   }) {
     this.output = new OutputBuffer(options.pool);
@@ -57,17 +57,17 @@ export class FrameWriter {
   /** Takes the pending output. The caller owns the array until it returns it to the pool. */
   take(): { bytes: Uint8Array; length: number } {
     const length = this.output.length;
-    this.#isAnnounced = this.#isAnswerAnnounced = false;
+    this.#isAnnounced = this.#isResponseAnnounced = false;
     this.inFlightBytes += length;
     return { bytes: this.output.take(), length };
   }
 
-  /** Call after appending to the output. `isAnswer` is true if the bytes complete a response. */
-  announce(isAnswer: boolean): void {
-    if (isAnswer ? this.#isAnswerAnnounced : this.#isAnnounced) return;
+  /** Call after appending to the output. `isResponse` is true if the bytes complete a response. */
+  announce(isResponse: boolean): void {
+    if (isResponse ? this.#isResponseAnnounced : this.#isAnnounced) return;
     this.#isAnnounced = true;
-    if (isAnswer) this.#isAnswerAnnounced = true;
-    this.#onReady(isAnswer);
+    if (isResponse) this.#isResponseAnnounced = true;
+    this.#onReady(isResponse);
   }
 
   /** Writes a frame header and reserves space for the payload, which must be written next. */

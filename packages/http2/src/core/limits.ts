@@ -147,7 +147,7 @@ export interface Http2Limits {
   /**
    * Receive windows of a stream and of the connection. For a larger message, the window is extended
    * to cover the remainder once its length is known and memory is available (see
-   * receive-credit.ts). A small window therefore costs such a message one round trip and lets many
+   * receive-window.ts). A small window therefore costs such a message one round trip and lets many
    * of them share a connection.
    */
   readonly streamWindowBytes: number;

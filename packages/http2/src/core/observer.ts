@@ -86,8 +86,8 @@ export interface SlowCall {
   readonly requestBytes: number;
   readonly request: Uint8Array | null;
   /** The response without its first part (see respondJoined), or null if the call failed. */
-  readonly answer: Uint8Array | null;
-  readonly answerBytes: number;
+  readonly response: Uint8Array | null;
+  readonly responseBytes: number;
 }
 
 /** Totals over all connections of one server or channel; read-only for others. */

@@ -53,7 +53,7 @@ function assertGoaway(harness: ServerHarness, code: number): void {
   assert.equal(harness.seen.length, before, "nothing is handled after the end");
 }
 
-function assertAnswers(harness: ServerHarness, id = 1): void {
+function assertResponses(harness: ServerHarness, id = 1): void {
   harness.request(id, UNARY, ascii("still there"));
   assert.equal(harness.field(id, "grpc-status"), "0");
   assert.equal(harness.connection.isEnded, false);
@@ -69,7 +69,7 @@ test("3.4: the server's first frame is SETTINGS, without waiting for the client"
 test("3.4: the preface may come in any pieces", () => {
   const harness = peer({ isRaw: true });
   for (const byte of concatBytes([PREFACE, settings()])) harness.send(Uint8Array.of(byte));
-  assertAnswers(harness);
+  assertResponses(harness);
 });
 
 test("3.4: an invalid preface ends the connection", () => {
@@ -97,7 +97,7 @@ test("4.1: a frame of unknown type is ignored", () => {
   for (const type of [0x0a, 0x16, 0xff]) {
     const harness = peer();
     harness.send(frame(type, 0xff, 0, new Uint8Array(8)), frame(type, 0, 7, new Uint8Array(3)));
-    assertAnswers(harness);
+    assertResponses(harness);
   }
 });
 
@@ -239,9 +239,9 @@ test("6.3: PRIORITY is accepted in any stream state and forgotten", () => {
   harness.send(priority(1), priority(99));
   harness.open(1, BIDI);
   harness.send(priority(1));
-  assertAnswers(harness, 3);
+  assertResponses(harness, 3);
   harness.send(priority(3));
-  assertAnswers(harness, 5);
+  assertResponses(harness, 5);
 });
 
 test("6.3: PRIORITY on stream 0 is a connection error PROTOCOL_ERROR", () => {
@@ -265,7 +265,7 @@ test("6.3: PRIORITY of wrong length, or on itself, resets a waiting and ends a r
     waiting.open(1, UNARY);
     waiting.send(frame(PRIORITY, 0, 1, payload));
     assert.equal(waiting.resetCode(1), code);
-    assertAnswers(waiting, 3);
+    assertResponses(waiting, 3);
     const running = peer();
     running.open(1, BIDI);
     running.send(frame(PRIORITY, 0, 1, payload));
@@ -297,7 +297,7 @@ test("6.4: RST_STREAM ends its call and nothing else", () => {
   const harness = peer();
   harness.open(1, BIDI).send(reset(1, ErrorCode.CANCEL));
   assert.equal(harness.connection.streams.size, 0);
-  assertAnswers(harness, 3);
+  assertResponses(harness, 3);
 });
 
 // ---- 6.5 SETTINGS.
@@ -346,14 +346,14 @@ test("6.5.2: the limits of each value are accepted", () => {
   harness.send(
     settings([1, 0], [2, 0], [2, 1], [3, 0], [4, 0x7fff_ffff], [5, 16_384], [5, 0xff_ffff], [6, 0]),
   );
-  assertAnswers(harness);
+  assertResponses(harness);
 });
 
 test("6.5.2: an unknown setting is ignored", () => {
   const harness = peer();
   harness.send(settings([0xff, 1], [0, 0xffff_ffff]));
   assert.deepEqual(harness.lines(), ["SETTINGS 0 ack"]);
-  assertAnswers(harness);
+  assertResponses(harness);
 });
 
 test("6.5.3: values are applied in their order, before the acknowledgement", () => {
@@ -400,9 +400,9 @@ test("6.7: PING is answered with the same payload; its acknowledgement is not", 
   const harness = peer();
   const payload = ascii("h2spec!!");
   harness.send(frame(PING, 0, 0, payload));
-  const [answer] = harness.take();
-  assert.equal(answer!.flags, ACK);
-  assert.deepEqual(answer!.payload, payload);
+  const [response] = harness.take();
+  assert.equal(response!.flags, ACK);
+  assert.deepEqual(response!.payload, payload);
   harness.send(frame(PING, ACK, 0, ascii("invalid!")));
   assert.deepEqual(harness.lines(), []);
 });
@@ -466,8 +466,8 @@ test("6.8: after the client's GOAWAY open calls go on, then the connection ends"
 
 test("6.8: our GOAWAY names the highest stream that we looked at", () => {
   const harness = peer();
-  assertAnswers(harness, 1);
-  assertAnswers(harness, 7);
+  assertResponses(harness, 1);
+  assertResponses(harness, 7);
   harness.send(frame(PING, 0, 5, new Uint8Array(8)));
   assert.equal(harness.seen.at(-1)!.lastId, 7);
 });
@@ -479,7 +479,7 @@ test("6.8: a drain is announced first, then names the last stream, then ends", (
   harness.server.drain();
   const [goaway, ping] = harness.take();
   assert.equal(goaway!.lastId, 0x7fff_ffff);
-  assertAnswers(harness, 3);
+  assertResponses(harness, 3);
   harness.take();
   harness.send(frame(PING, ACK, 0, ping!.payload));
   assert.equal(harness.take()[0]!.lastId, 3);
@@ -509,7 +509,7 @@ test("6.9: an increment of 0 on a stream is a stream error, and ends a running c
   const waiting = peer();
   waiting.open(1, UNARY).send(windowUpdate(1, 0));
   assert.equal(waiting.resetCode(1), ErrorCode.PROTOCOL_ERROR);
-  assertAnswers(waiting, 3);
+  assertResponses(waiting, 3);
   const running = peer();
   running.open(1, BIDI).send(windowUpdate(1, 0));
   assert.equal(running.resetCode(1), ErrorCode.PROTOCOL_ERROR);
@@ -532,9 +532,9 @@ test("6.9: WINDOW_UPDATE on an idle stream is a connection error PROTOCOL_ERROR"
 
 test("6.9: WINDOW_UPDATE on a closed stream is ignored", () => {
   const harness = peer();
-  assertAnswers(harness, 1);
+  assertResponses(harness, 1);
   harness.send(windowUpdate(1, 100));
-  assertAnswers(harness, 3);
+  assertResponses(harness, 3);
 });
 
 test("6.9.1: DATA is not sent beyond the stream's window, and goes on when it grows", () => {
@@ -603,7 +603,7 @@ test("6.9.2: the same SETTINGS are fine once that stream is gone", () => {
   const harness = peer();
   harness.open(1, BIDI).send(windowUpdate(1, 0x7fff_0000), reset(1, ErrorCode.CANCEL));
   harness.send(settings([4, 0x7fff_ffff]));
-  assertAnswers(harness, 3);
+  assertResponses(harness, 3);
 });
 
 test("6.9: DATA beyond the window that we gave is FLOW_CONTROL_ERROR", () => {

@@ -50,7 +50,7 @@ const GET: Fields = [
   [":authority", "test"],
 ];
 
-function assertAnswers(harness: ServerHarness, id: number): void {
+function assertResponses(harness: ServerHarness, id: number): void {
   harness.request(id, UNARY, ascii("still there"));
   assert.equal(harness.field(id, "grpc-status"), "0");
 }
@@ -111,20 +111,20 @@ test("5.1 closed by us: what the client had under way is dropped without an erro
   assert.equal(harness.field(1, "grpc-status"), "12");
   assert.equal(harness.resetCode(1), ErrorCode.NO_ERROR);
   harness.send(frame(DATA, 0, 1, message(ascii("late"))), headers(1, [["late", "trailer"]], END));
-  assertAnswers(harness, 3);
+  assertResponses(harness, 3);
   harness.send(frame(DATA, 0, 1, ascii("x")));
   assert.equal(harness.goawayCode, ErrorCode.STREAM_CLOSED, "after its end it is closed for good");
 });
 
 test("5.1: PRIORITY, RST_STREAM and WINDOW_UPDATE on a closed stream are accepted", () => {
   const harness = peer();
-  assertAnswers(harness, 1);
+  assertResponses(harness, 1);
   harness.send(
     frame(PRIORITY, 0, 1, hex("00000000 0f")),
     reset(1, ErrorCode.CANCEL),
     windowUpdate(1, 1),
   );
-  assertAnswers(harness, 3);
+  assertResponses(harness, 3);
 });
 
 // ---- 5.1.1 Stream identifiers.
@@ -136,16 +136,16 @@ test("5.1.1: a client may not open an even stream", () => {
 
 test("5.1.1: a new stream must have a higher identifier than any before", () => {
   const harness = peer();
-  assertAnswers(harness, 5);
+  assertResponses(harness, 5);
   harness.send(headers(3, GET, END));
   assert.equal(harness.goawayCode, ErrorCode.PROTOCOL_ERROR);
 });
 
 test("5.1.1: from 75 % of 2^31 on the connection drains", () => {
   const harness = peer({ limits: { maxStreamId: 9 } });
-  assertAnswers(harness, 7);
+  assertResponses(harness, 7);
   assert.equal(harness.server.isDraining, false);
-  assertAnswers(harness, 9);
+  assertResponses(harness, 9);
   assert.equal(harness.server.isDraining, true);
 });
 
@@ -175,7 +175,7 @@ test("5.4.2: a stream error before the handler runs leaves the connection alone"
   harness.send(headers(1, grpcFields(UNARY, [["content-length", "3"]])));
   harness.send(frame(DATA, END_STREAM, 1, message(ascii("no"))));
   assert.equal(harness.resetCode(1), ErrorCode.PROTOCOL_ERROR);
-  assertAnswers(harness, 3);
+  assertResponses(harness, 3);
 });
 
 // ---- 5.5 Extensions.
@@ -251,7 +251,7 @@ function assertMalformed(fields: Fields, why: string): void {
   const harness = peer().send(rawHeaders(...fields));
   assert.equal(harness.resetCode(1), ErrorCode.PROTOCOL_ERROR, why);
   assert.equal(harness.field(1, ":status"), undefined, why);
-  assertAnswers(harness, 3);
+  assertResponses(harness, 3);
 }
 
 test("8.2.1: names with upper case, spaces, controls, colons or high bytes are malformed", () => {

@@ -219,7 +219,7 @@ export class SendFlow {
   }
 
   /**
-   * Like `raw`, but without a copy. The caller must not modify `bytes` while `hasRoom` returns
+   * Like `raw`, but without a copy. The caller must not modify `bytes` while `hasCapacity` returns
    * false.
    */
   lend(stream: Http2Stream, bytes: Uint8Array): void {
@@ -361,7 +361,7 @@ export class SendFlow {
    * Returns false if the stream is over the output limit, in which case its `onRoom` is called
    * later.
    */
-  hasRoom(stream: Http2Stream): boolean {
+  hasCapacity(stream: Http2Stream): boolean {
     const waiting = stream.outbox === null ? 0 : stream.outbox.length;
     if (
       stream.outbox?.isLent !== true &&

@@ -7,7 +7,7 @@ import type { FrameWriter } from "./frame-writer.ts";
 import type { Http2Limits } from "./limits.ts";
 import type { Http2Counters, LimitName } from "./observer.ts";
 import type { ErrorCode } from "./protocol.ts";
-import type { ReceiveCredit } from "./receive-credit.ts";
+import type { ReceiveWindow } from "./receive-window.ts";
 import type { SendFlow } from "./send-flow.ts";
 import type { Http2Stream } from "./stream.ts";
 import type { TimerWheel } from "./timer-wheel.ts";
@@ -18,7 +18,7 @@ export interface StreamHost {
   readonly wheel: TimerWheel;
   readonly writer: FrameWriter;
   readonly sending: SendFlow;
-  readonly credit: ReceiveCredit;
+  readonly credit: ReceiveWindow;
   /** The monotonic time of the input that is being handled. */
   readonly nowMs: number;
   readonly nowTick: number;

@@ -2,16 +2,16 @@
 
 import type { SlowCall } from "../core/observer.ts";
 import type { StreamHost } from "../core/stream-host.ts";
-import type { AnswerWriter } from "./answer-writer.ts";
 import type { Gzip } from "./compression.ts";
 import type { HandlerSlots } from "./handler-slots.ts";
+import type { ResponseWriter } from "./response-writer.ts";
 import type { Peer } from "./routes.ts";
 
 export interface CallServer {
   readonly http: StreamHost;
   readonly peer: Peer;
   readonly gzip: Gzip | null;
-  readonly answers: AnswerWriter;
+  readonly answers: ResponseWriter;
   readonly handlers: HandlerSlots;
   /** Whether calls are timed. */
   readonly measuresCalls: boolean;

@@ -126,7 +126,7 @@ export class ClientCall extends Http2Stream implements MessageSink {
       return false;
     }
     this.#write(message, false);
-    return this.isOpen && this.#http.sending.hasRoom(this);
+    return this.isOpen && this.#http.sending.hasCapacity(this);
   }
 
   halfClose(): void {

@@ -324,7 +324,7 @@ test("keep-alive pings go out only while calls are open", () => {
 test("no answer makes the client throw, and every call ends exactly once", () => {
   const seed = 2_024;
   const random = new SeededRandom(seed);
-  const answer = concatBytes([
+  const response = concatBytes([
     headers(1, OK_HEAD),
     frame(DATA, 0, 1, message(ascii("a"))),
     headers(3, [...OK_HEAD, ["grpc-status", "5"]], END),
@@ -334,7 +334,7 @@ test("no answer makes the client throw, and every call ends exactly once", () =>
   for (let round = 0; round < 500; round++) {
     const harness = new ClientHarness();
     const logs = Array.from({ length: 3 }, () => harness.call().log);
-    const bytes = answer.slice();
+    const bytes = response.slice();
     for (let flips = 1 + random.below(4); flips > 0; flips--) {
       bytes[random.below(bytes.length)] = random.below(256);
     }

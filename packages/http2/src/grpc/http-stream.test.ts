@@ -66,8 +66,8 @@ test("plain HTTP: a small body that is announced is in before it is answered", (
   harness.send(headers(1, fields(4)), frame(DATA, 0, 1, ascii("ab")));
   assert.deepEqual(harness.take(), []);
   harness.send(frame(DATA, END_STREAM, 1, ascii("cd")));
-  const answer = ["HEADERS 1 :status=400", "DATA 1 2 bytes", "DATA 1 0 bytes end"];
-  assert.deepEqual(harness.take().map(describe), answer);
+  const response = ["HEADERS 1 :status=400", "DATA 1 2 bytes", "DATA 1 0 bytes end"];
+  assert.deepEqual(harness.take().map(describe), response);
   harness.send(headers(3, fields(1_000_000)));
   assert.equal(describe(harness.take()[0]!), "HEADERS 3 :status=400");
   assert.equal(harness.connection.memoryBytes, 0);
@@ -135,7 +135,7 @@ test("plain HTTP: a reader that pauses gets no more, and the rest when it goes o
 });
 
 test("plain HTTP: too large a body gets 413, a handler that throws 500, and the handler hears of it", () => {
-  const told: string[] = [];
+  const reported: string[] = [];
   const routes = new GrpcRoutes();
   const fields: Fields = [
     [":method", "POST"],
@@ -146,24 +146,24 @@ test("plain HTTP: too large a body gets 413, a handler that throws 500, and the 
     routes,
     limits: { maxHttpBodyBytes: 10 },
     onHttpRequest: (call) => {
-      call.onCancel((reason) => told.push(reason));
+      call.onCancel((reason) => reported.push(reason));
       if (call.header("x-test") === "throws") throw new Error("boom");
     },
   });
   harness.send(headers(1, fields), frame(DATA, 0, 1, new Uint8Array(11)));
   assert.equal(harness.field(1, ":status"), "413");
-  assert.deepEqual(told, ["closed"]);
+  assert.deepEqual(reported, ["closed"]);
   harness.send(headers(3, [...fields, ["x-test", "throws"]], END));
   assert.equal(harness.field(3, ":status"), "500");
-  assert.deepEqual(told, ["closed", "closed"]);
+  assert.deepEqual(reported, ["closed", "closed"]);
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
 test("plain HTTP: a body unlike its length, or bad trailers, end that request alone", () => {
-  const told: string[] = [];
+  const reported: string[] = [];
   const harness = new ServerHarness({
     onHttpRequest: (call) => {
-      call.onCancel((reason) => told.push(`${call.path} ${reason}`));
+      call.onCancel((reason) => reported.push(`${call.path} ${reason}`));
       if (call.path === "/ok") call.respond(200, [], ascii("ok"));
     },
   });
@@ -180,7 +180,7 @@ test("plain HTTP: a body unlike its length, or bad trailers, end that request al
     headers(5, [[":path", "/"]], END),
   );
   assert.deepEqual([harness.resetCode(3), harness.resetCode(5)], [1, 1]);
-  assert.deepEqual(told, ["/length closed", "/trailers closed"]);
+  assert.deepEqual(reported, ["/length closed", "/trailers closed"]);
   harness.send(headers(7, fields("/ok"), END));
   assert.equal(harness.field(7, ":status"), "200");
   assert.equal(harness.connection.isEnded, false);

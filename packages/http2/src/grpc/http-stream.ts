@@ -187,7 +187,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
     this.#deliver();
     if (!this.isOpen || this.receiveHeld <= this.#http.limits.maxHttpBodyBytes) return;
     this.#http.countLimit("http_body");
-    this.#answerOrCut(413);
+    this.#respondOrAbort(413);
   }
 
   readBody(reader: HttpBodyReader): void {
@@ -232,7 +232,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
       action();
     } catch (error) {
       this.#server.reportHandlerError(this.#head.path, error);
-      this.#answerOrCut(500);
+      this.#respondOrAbort(500);
     }
   }
 
@@ -240,7 +240,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
    * Responds with `status`, or resets the stream if headers were already sent, and notifies the
    * handler.
    */
-  #answerOrCut(status: number): void {
+  #respondOrAbort(status: number): void {
     if (this.#headSent) this.reset();
     else if (this.isOpen) {
       this.respond(status, [], EMPTY_BYTES);
@@ -296,7 +296,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
   write(bytes: Uint8Array): boolean {
     if (!this.isOpen) return false;
     this.#http.sending.raw(this, bytes);
-    return this.#http.sending.hasRoom(this);
+    return this.#http.sending.hasCapacity(this);
   }
 
   onDrain(callback: () => void): void {
@@ -333,7 +333,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
   }
 
   override giveUp(shortOf: "memory" | "time"): void {
-    this.#answerOrCut(shortOf === "time" ? 408 : 503);
+    this.#respondOrAbort(shortOf === "time" ? 408 : 503);
   }
 }
 

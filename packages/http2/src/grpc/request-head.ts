@@ -24,7 +24,7 @@ import type { GrpcRoutes, Route } from "./routes.ts";
 import { GrpcStatus, parseGrpcTimeout, quoted } from "./status.ts";
 
 /** A rejection sent without running a handler, with an HTTP status and a gRPC status. */
-export interface EarlyAnswer {
+export interface EarlyResponse {
   readonly httpStatus: number;
   readonly grpcStatus: number;
   readonly message: string;
@@ -50,7 +50,7 @@ export class RequestHead {
   /** The method, when the request is gRPC and its path is known. */
   route: Route | null = null;
   /** Set if the request is rejected without running a handler. */
-  earlyAnswer: EarlyAnswer | null = null;
+  earlyResponse: EarlyResponse | null = null;
   /** Set when the request is malformed: a stream error of type PROTOCOL_ERROR. */
   malformed: string | null = null;
 
@@ -138,25 +138,25 @@ export function parseRequestHead(list: HeaderList, routes: GrpcRoutes): RequestH
 
   if (!head.isGrpc) return head;
   if (head.method !== "POST") {
-    head.earlyAnswer = {
+    head.earlyResponse = {
       httpStatus: 405,
       grpcStatus: GrpcStatus.Internal,
       message: `Received a HEADERS frame with :method ${quoted(head.method)} which should be POST`,
     };
   } else if (hosts > 1) {
-    head.earlyAnswer = {
+    head.earlyResponse = {
       httpStatus: 400,
       grpcStatus: GrpcStatus.Internal,
       message: `num values of :authority: ${head.authority === "" ? 0 : 1}, num values of host: ${hosts}, both must only have 1 value as per HTTP/2 spec`,
     };
   } else if (typeof timeout === "string") {
-    head.earlyAnswer = {
+    head.earlyResponse = {
       httpStatus: 400,
       grpcStatus: GrpcStatus.Internal,
       message: `malformed grpc-timeout: ${timeout}`,
     };
   } else if (badBinary !== null) {
-    head.earlyAnswer = {
+    head.earlyResponse = {
       httpStatus: 400,
       grpcStatus: GrpcStatus.Internal,
       message: `malformed binary metadata ${quoted(badBinary.value)} in header ${quoted(badBinary.name)}: illegal base64 data`,
@@ -166,9 +166,13 @@ export function parseRequestHead(list: HeaderList, routes: GrpcRoutes): RequestH
     const route = routes.find(head.path);
     if (route === undefined) {
       const failure = routes.unknownPathFailure(head.path);
-      head.earlyAnswer = { httpStatus: 200, grpcStatus: failure.status, message: failure.message };
+      head.earlyResponse = {
+        httpStatus: 200,
+        grpcStatus: failure.status,
+        message: failure.message,
+      };
     } else if (head.encoding !== "" && head.encoding !== "gzip") {
-      head.earlyAnswer = {
+      head.earlyResponse = {
         httpStatus: 200,
         grpcStatus: GrpcStatus.Unimplemented,
         message: `grpc: Decompressor is not installed for grpc-encoding ${quoted(head.encoding)}`,

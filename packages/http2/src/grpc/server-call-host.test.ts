@@ -113,7 +113,7 @@ test("a compressed message is held to the size limit by its prefix, and ends the
 test("an answer of the largest size passes; one byte more fails, before any of it is sent", () => {
   const limits = { maxSendMessageBytes: 10 };
   const text = "grpc: trying to send message larger than max (11 vs. 10)";
-  const answers: ((call: ServerCall, length: number) => void)[] = [
+  const responses: ((call: ServerCall, length: number) => void)[] = [
     (call, length) => call.respond(zeros(length)),
     (call, length) => call.respondJoined(zeros(4), zeros(length - 4)),
     (call, length) => {
@@ -125,14 +125,14 @@ test("an answer of the largest size passes; one byte more fails, before any of i
       call.end();
     },
   ];
-  for (const answer of answers) {
+  for (const respond of responses) {
     const server = new FakeCallServer({ limits });
-    answer(server.begin(streaming()), 10);
+    respond(server.begin(streaming()), 10);
     const lines = server.http.lines();
     assert.deepEqual([lines[0], lines.at(-1)], [OK_HEAD, OK_END]);
     assert.equal(server.http.counters.messageBytesSent, 10);
     const refusing = new FakeCallServer({ limits });
-    answer(refusing.begin(streaming()), 11);
+    respond(refusing.begin(streaming()), 11);
     assert.deepEqual(refusing.http.lines(), [failed(8, text)]);
     assert.equal(refusing.http.counters.messagesSent, 0);
   }
@@ -401,7 +401,7 @@ test("a cancel tells its reason, answers nothing and frees the slot of who liste
     const call = server.begin(route);
     data(call, message(ascii("x")), true);
     const reasons: string[] = [];
-    calls[0]!.onCancel((told) => reasons.push(told));
+    calls[0]!.onCancel((reported) => reasons.push(reported));
     assert.equal(server.handlers.running, 1);
     call.onAborted(8, reason);
     call.onAborted(8, reason);
@@ -579,21 +579,21 @@ test("a long answer is sent as it is, and not compressed in one go", () => {
 
 test("a compressed request is inflated; damage and too large a content are told apart", () => {
   const limits = { maxReceiveMessageBytes: 10 };
-  const answer = (body: Uint8Array, gzip?: Gzip): FakeCallServer => {
+  const respond = (body: Uint8Array, gzip?: Gzip): FakeCallServer => {
     const server = new FakeCallServer({ limits, ...(gzip && { gzip }) });
     data(server.begin(echo, { encoding: "gzip" }), message(body, 1), true);
     return server;
   };
-  assert.deepEqual(answer(ascii("abcde"), reversing).http.data(), message(ascii("edcba")));
-  const large = answer(ascii("abcdef"), reversing);
+  assert.deepEqual(respond(ascii("abcde"), reversing).http.data(), message(ascii("edcba")));
+  const large = respond(ascii("abcdef"), reversing);
   assert.deepEqual(large.http.lines(), [
     failed(8, "grpc: received message after decompression larger than max 10"),
   ]);
   assert.deepEqual(large.http.asked, ["limit message_size"]);
-  assert.deepEqual(answer(zeros(1), reversing).http.lines(), [
+  assert.deepEqual(respond(zeros(1), reversing).http.lines(), [
     failed(13, "grpc: failed to decompress the received message: damaged"),
   ]);
-  assert.deepEqual(answer(ascii("a")).http.lines(), [
+  assert.deepEqual(respond(ascii("a")).http.lines(), [
     failed(13, "grpc: compressed flag set with identity or empty encoding"),
   ]);
 });
@@ -618,8 +618,8 @@ test("a unary call over slowCallMs is reported with the start of its request, on
       durationMs: 21,
       request: request.slice(0, 1024),
       requestBytes: 1500,
-      answer: ascii("body"),
-      answerBytes: 8,
+      response: ascii("body"),
+      responseBytes: 8,
     });
   }
 });
@@ -628,8 +628,8 @@ test("a slow call that no handler got is reported without request and answer", (
   const server = new FakeCallServer({ measuresCalls: true, slowCallMs: 20 });
   data(server.begin(echo, { timeoutMs: 50 }), message(ascii("hello")).subarray(0, 7));
   server.http.time.advance(60);
-  const [request, answer] = [null, null];
+  const [request, response] = [null, null];
   assert.deepEqual(server.slow, [
-    { path: PATH, durationMs: 60, request, requestBytes: 0, answer, answerBytes: 0 },
+    { path: PATH, durationMs: 60, request, requestBytes: 0, response, responseBytes: 0 },
   ]);
 });

@@ -682,15 +682,15 @@ test("a slow unary call is reported with its request and answer, a quick one is 
   request(harness, 3, "/test.Slow/Unary");
   harness.advance(301);
   waiting.shift()!.respond(Uint8Array.of(1, 2));
-  const [{ request: kept, answer, ...call }] = slow as readonly SlowCall[] as [SlowCall];
+  const [{ request: kept, response, ...call }] = slow as readonly SlowCall[] as [SlowCall];
   assert.deepEqual(call, {
     path: "/test.Slow/Unary",
     address: "test",
     durationMs: 301,
     requestBytes: 1,
-    answerBytes: 2,
+    responseBytes: 2,
   });
-  assert.deepEqual([kept?.length, answer?.length], [1, 2]);
+  assert.deepEqual([kept?.length, response?.length], [1, 2]);
 });
 
 test("a message as large as the limit for messages gets through, however large that is", () => {
@@ -701,8 +701,8 @@ test("a message as large as the limit for messages gets through, however large t
   harness.open(1, KEEP);
   const pieceBytes = harness.connection.limits.maxFrameBytes;
   for (let start = 0; start < bytes.length; start += pieceBytes) {
-    const piece = bytes.subarray(start, start + pieceBytes);
-    harness.send(frame(DATA, start + pieceBytes < bytes.length ? 0 : END_STREAM, 1, piece));
+    const chunk = bytes.subarray(start, start + pieceBytes);
+    harness.send(frame(DATA, start + pieceBytes < bytes.length ? 0 : END_STREAM, 1, chunk));
   }
   assert.equal(calls.length, 1, harness.field(1, "grpc-message"));
 });

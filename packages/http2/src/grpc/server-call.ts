@@ -433,7 +433,7 @@ export class ServerCall
     if (this.#awaitedBytes > 0) this.#http.sending.lend(this, part);
     else this.#http.sending.raw(this, part);
     if (!this.isOpen) return false;
-    if (this.#awaitedBytes > 0) return this.#http.sending.hasRoom(this);
+    if (this.#awaitedBytes > 0) return this.#http.sending.hasCapacity(this);
     this.#finish(GrpcStatus.OK);
     this.#server.answers.finishOk(this);
     this.releaseSlot();
@@ -450,7 +450,7 @@ export class ServerCall
     if (!this.#isSendable(length)) return false;
     this.#countSent(length);
     this.#write(head, body);
-    return this.isOpen && this.#http.sending.hasRoom(this);
+    return this.isOpen && this.#http.sending.hasCapacity(this);
   }
 
   onDrain(callback: () => void): void {
@@ -524,7 +524,7 @@ export class ServerCall
   // ---- Completion.
 
   /** Records the call's completion and releases everything except its queued output. */
-  #finish(status: number, answer: Uint8Array | null = null, answerBytes = 0): void {
+  #finish(status: number, response: Uint8Array | null = null, responseBytes = 0): void {
     this.isOpen = false;
     if (this.#deadline !== null) {
       this.#http.wheel.stop(this.#deadline);
@@ -540,7 +540,7 @@ export class ServerCall
       this.#server.reportCallEnd(path, status, durationMs);
       if (isUnary && durationMs > this.#server.slowCallMs) {
         const [request, requestBytes] = [this.#noted, this.#notedBytes];
-        const call = { path, durationMs, request, requestBytes, answer, answerBytes };
+        const call = { path, durationMs, request, requestBytes, response, responseBytes };
         this.#server.reportSlowCall(call);
       }
       this.#noted = null;

@@ -4,7 +4,6 @@
  * connection on shutdown.
  */
 
-import { ClientPatience } from "../core/client-patience.ts";
 import { type ConnectionOptions, Http2Connection } from "../core/connection.ts";
 import type { HeaderList } from "../core/hpack-decoder.ts";
 import { DRAIN_PING } from "../core/keep-alive.ts";
@@ -18,15 +17,16 @@ import {
   SETTINGS_MAX_FRAME_SIZE,
   SETTINGS_MAX_HEADER_LIST_SIZE,
 } from "../core/protocol.ts";
+import { ResetPingLimits } from "../core/reset-ping-limits.ts";
 import type { ConnectionRole } from "../core/role.ts";
 import type { Http2Stream } from "../core/stream.ts";
 import { ticksOf } from "../core/ticks.ts";
-import { AnswerWriter } from "./answer-writer.ts";
 import type { CallServer } from "./call-server.ts";
 import type { Gzip } from "./compression.ts";
 import { HandlerSlots } from "./handler-slots.ts";
 import { type HttpHandler, HttpStream } from "./http-stream.ts";
-import { type EarlyAnswer, parseRequestHead, type RequestHead } from "./request-head.ts";
+import { type EarlyResponse, parseRequestHead, type RequestHead } from "./request-head.ts";
+import { ResponseWriter } from "./response-writer.ts";
 import type { GrpcRoutes, Peer } from "./routes.ts";
 import { ServerCall } from "./server-call.ts";
 import { GrpcStatus } from "./status.ts";
@@ -54,7 +54,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   readonly http: Http2Connection;
   readonly peer: Peer;
   readonly gzip: Gzip | null;
-  readonly answers: AnswerWriter;
+  readonly answers: ResponseWriter;
   readonly handlers: HandlerSlots;
   readonly measuresCalls: boolean;
   readonly clockMs: () => number;
@@ -64,7 +64,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
   readonly #routes: GrpcRoutes;
   readonly #observer: Http2Observer;
   readonly #onHttpRequest: HttpHandler | null;
-  readonly #patience: ClientPatience;
+  readonly #patience: ResetPingLimits;
   /** Number of resets received for already closed streams. */
   #lateResets = 0;
   #highestId = -1;
@@ -80,14 +80,14 @@ export class ServerConnection implements ConnectionRole, CallServer {
     this.http = new Http2Connection(options, this);
     this.peer = options.peer;
     this.gzip = options.gzip;
-    this.answers = new AnswerWriter(this.http);
+    this.answers = new ResponseWriter(this.http);
     this.handlers = new HandlerSlots(this.http, () => this.http.glitch());
     this.clockMs = options.clockMs;
     this.measuresCalls = observer.callEnded !== undefined || observer.slowCalls !== undefined;
     this.#routes = options.routes;
     this.#observer = observer;
     this.#onHttpRequest = options.onHttpRequest;
-    this.#patience = new ClientPatience(limits, options.nowMs);
+    this.#patience = new ResetPingLimits(limits, options.nowMs);
     const settings: (readonly [number, number])[] = [
       [SETTINGS_MAX_CONCURRENT_STREAMS, limits.maxConcurrentStreams],
       [SETTINGS_INITIAL_WINDOW_SIZE, limits.streamWindowBytes],
@@ -114,7 +114,7 @@ export class ServerConnection implements ConnectionRole, CallServer {
     const http = this.http;
     if (list.isOverLimit) {
       http.countLimit("header_list");
-      this.#answerEarly(id, endStream, {
+      this.#respondEarly(id, endStream, {
         httpStatus: 431,
         grpcStatus: GrpcStatus.ResourceExhausted,
         message: "header list larger than max",
@@ -138,9 +138,9 @@ export class ServerConnection implements ConnectionRole, CallServer {
       this.#refuse(id, endStream, ErrorCode.REFUSED_STREAM);
       return;
     }
-    if (head.earlyAnswer !== null) {
+    if (head.earlyResponse !== null) {
       http.counters.streamsOpened++;
-      this.#answerEarly(id, endStream, head.earlyAnswer);
+      this.#respondEarly(id, endStream, head.earlyResponse);
       return;
     }
     if (head.route !== null) {
@@ -195,10 +195,10 @@ export class ServerConnection implements ConnectionRole, CallServer {
   }
 
   /** Responds to a request without creating a stream object. */
-  #answerEarly(id: number, endStream: boolean, answer: EarlyAnswer): void {
+  #respondEarly(id: number, endStream: boolean, response: EarlyResponse): void {
     const http = this.http;
     http.streams.openedCount++;
-    this.answers.early(id, answer);
+    this.answers.early(id, response);
     if (endStream) return;
     http.writer.reset(id, ErrorCode.NO_ERROR);
     http.streams.linger(id);

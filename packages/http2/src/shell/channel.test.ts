@@ -8,7 +8,7 @@ import { concatBytes } from "@kvorum/base";
 import { GrpcError } from "../grpc/error.ts";
 import { GrpcRoutes, type StreamCall, type UnaryCall } from "../grpc/routes.ts";
 import {
-  AUTHORITY_CERTIFICATE,
+  CA_CERTIFICATE,
   CLIENT_CERTIFICATE,
   CLIENT_KEY,
   NAMELESS_CERTIFICATE,
@@ -90,11 +90,11 @@ test("unary() resolves with the answer, of any size", async () => {
 });
 
 test("many calls in one turn get each its own answer", async () => {
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: 500 }, (_, i) => channel.unary("/t.S/Echo", ascii(`call ${i}`))),
   );
-  answers.forEach((answer, i) => {
-    assert.deepEqual(answer, ascii(`call ${i}`));
+  responses.forEach((response, i) => {
+    assert.deepEqual(response, ascii(`call ${i}`));
   });
 });
 
@@ -209,24 +209,24 @@ test("TLS: the server sees the client's common name and its metadata", async () 
       cert: SERVER_CERTIFICATE,
       key: SERVER_KEY,
       requestCert: true,
-      ca: [AUTHORITY_CERTIFICATE, NAMELESS_CERTIFICATE],
+      ca: [CA_CERTIFICATE, NAMELESS_CERTIFICATE],
     },
   );
   await using client = await GrpcChannel.connect({
     host: "localhost",
     port: secure.port,
-    tls: { ca: AUTHORITY_CERTIFICATE, cert: CLIENT_CERTIFICATE, key: CLIENT_KEY },
+    tls: { ca: CA_CERTIFICATE, cert: CLIENT_CERTIFICATE, key: CLIENT_KEY },
     userAgent: "agent/1",
   });
-  const answer = await client.unary("/t.S/Who", ascii(""), { metadata: [["token", "secret"]] });
-  assert.equal(Buffer.from(answer).toString(), "client-name secret agent/1");
+  const response = await client.unary("/t.S/Who", ascii(""), { metadata: [["token", "secret"]] });
+  assert.equal(Buffer.from(response).toString(), "client-name secret agent/1");
   const big = new Uint8Array(1_000_000).fill(7);
   assert.deepEqual(await client.unary("/t.S/Echo", big), big);
   await client.close();
   await using nameless = await GrpcChannel.connect({
     host: "localhost",
     port: secure.port,
-    tls: { ca: AUTHORITY_CERTIFICATE, cert: NAMELESS_CERTIFICATE, key: NAMELESS_KEY },
+    tls: { ca: CA_CERTIFICATE, cert: NAMELESS_CERTIFICATE, key: NAMELESS_KEY },
     userAgent: "agent/1",
   });
   const who = await nameless.unary("/t.S/Who", ascii(""));
@@ -242,7 +242,7 @@ test("TLS: the server sees the client's common name and its metadata", async () 
 test("a request that is not gRPC is served under TLS only, where it is so wanted", async () => {
   const answered = (authority: string): Promise<number> =>
     new Promise((resolve, reject) => {
-      const session = connectHttp2(authority, { ca: AUTHORITY_CERTIFICATE });
+      const session = connectHttp2(authority, { ca: CA_CERTIFICATE });
       session.on("error", reject);
       session.request({ ":path": "/x" }).on("response", (head) => {
         session.close();
@@ -360,11 +360,11 @@ test("the end of the connection ends its calls with Unavailable", async () => {
 test("the server's limit of concurrent streams makes further calls wait", async () => {
   const small = await listen({ routes: routes(), limits: { maxConcurrentStreams: 2 } });
   const client = await GrpcChannel.connect({ host: "127.0.0.1", port: small.port });
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: 50 }, (_, i) => client.unary("/t.S/Echo", Uint8Array.of(i))),
   );
-  answers.forEach((answer, i) => {
-    assert.equal(answer[0], i);
+  responses.forEach((response, i) => {
+    assert.equal(response[0], i);
   });
   const blocked = channelsOf(client, 2);
   const stream = client.stream("/t.S/Bidi");

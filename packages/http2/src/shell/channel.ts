@@ -317,10 +317,10 @@ class ConnectAttempt {
 
 /** Collects the single response of a unary call. */
 class UnaryExchange implements CallListener {
-  readonly #resolve: (answer: Uint8Array) => void;
+  readonly #resolve: (response: Uint8Array) => void;
   readonly #reject: (error: GrpcError) => void;
   readonly #copier: SlabCopier;
-  #answer: Uint8Array | null = null;
+  #response: Uint8Array | null = null;
   #isEnded = false;
   #call: ClientCall | null = null;
   #signal: AbortSignal | undefined;
@@ -328,7 +328,7 @@ class UnaryExchange implements CallListener {
 
   constructor(
     copier: SlabCopier,
-    resolve: (answer: Uint8Array) => void,
+    resolve: (response: Uint8Array) => void,
     reject: (error: GrpcError) => void,
   ) {
     this.#copier = copier;
@@ -345,21 +345,21 @@ class UnaryExchange implements CallListener {
   }
 
   onMessage(message: Uint8Array): void {
-    if (this.#answer !== null) {
+    if (this.#response !== null) {
       this.#call?.abort(
         GrpcStatus.Internal,
         "cardinality violation: expected <EOF> for non server-streaming RPCs, but received another message",
       );
       return;
     }
-    this.#answer = this.#copier.copy(message);
+    this.#response = this.#copier.copy(message);
   }
 
   onEnd(error: GrpcError | null): void {
     this.#isEnded = true;
     if (this.#onAbort !== null) this.#signal?.removeEventListener("abort", this.#onAbort);
     if (error !== null) this.#reject(error);
-    else if (this.#answer !== null) this.#resolve(this.#answer);
+    else if (this.#response !== null) this.#resolve(this.#response);
     else {
       this.#reject(
         new GrpcError(

@@ -97,11 +97,11 @@ test("grpc-js: unary calls of all sizes, many at once", async () => {
     const request = Buffer.alloc(size, size & 0xff);
     assert.deepEqual(await callUnary(client, "/t.S/Echo", request), request);
   }
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: 300 }, (_, i) => callUnary(client, "/t.S/Echo", Buffer.from(`n${i}`))),
   );
-  answers.forEach((answer, i) => {
-    assert.equal(answer.toString(), `n${i}`);
+  responses.forEach((response, i) => {
+    assert.equal(response.toString(), `n${i}`);
   });
   client.close();
 });
@@ -305,11 +305,11 @@ test("shutdown() lets open calls finish, then closes; later sockets are refused"
   });
   const leaving = await listen({ routes });
   const client = new grpc.Client(`127.0.0.1:${leaving.port}`, grpc.credentials.createInsecure());
-  const answer = callUnary(client, "/t.S/Keep", Buffer.alloc(0));
+  const response = callUnary(client, "/t.S/Keep", Buffer.alloc(0));
   await until(() => calls.length === 1);
   const shutdown = leaving.http2.shutdown(10_000);
   calls[0]!.respond(ascii("finished"));
-  assert.equal(String(await answer), "finished");
+  assert.equal(String(await response), "finished");
   await shutdown;
   assert.equal(leaving.http2.connectionsCount, 0);
   client.close();
@@ -356,19 +356,19 @@ test("shutdown() does not wait for requests that do not go on", async () => {
     onHttpRequest: (call) => call.readBody({ onChunk() {}, onEnd: () => assert.fail("not whole") }),
   });
   const client = connectHttp2(`http://127.0.0.1:${leaving.port}`);
-  const refusals: Promise<number | undefined>[] = [];
+  const rejections: Promise<number | undefined>[] = [];
   for (const type of ["application/grpc", "text/plain"]) {
     const headers = { ":method": "POST", ":path": "/t.S/Never", "content-type": type };
     const request = client.request({ ...headers, te: "trailers" });
     request.write(Buffer.from([0, 0, 0, 0, 9, 1]));
-    refusals.push(
+    rejections.push(
       new Promise((resolve) => request.once("error", () => resolve(request.rstCode)).resume()),
     );
   }
   await until(() => leaving.http2.counters.streamsOpened === 2);
   await leaving.http2.shutdown(3_600_000);
   // Clients repeat what was refused at another server.
-  assert.equal(await refusals[0], constants.NGHTTP2_REFUSED_STREAM);
+  assert.equal(await rejections[0], constants.NGHTTP2_REFUSED_STREAM);
   client.destroy();
   await leaving.close();
 });

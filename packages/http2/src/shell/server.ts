@@ -73,7 +73,7 @@ export class Http2Server {
       scheduler,
       readBuffer: uninitialized(READ_BUFFER_BYTES),
       closeTimeoutMs: this.limits.closeTimeoutMs,
-      flushLater: (link, isAnswer) => flushQueue.add(link, isAnswer),
+      flushLater: (link, isResponse) => flushQueue.add(link, isResponse),
       onLimit: (link, limit) => this.#onLimit(link.address, limit),
       onFailure: ({ address }, error) =>
         this.#options.observer?.connectionFailed?.({ address, error }),

@@ -33,7 +33,7 @@ class QuickSocket extends Socket {
   }
 }
 
-function largeAnswerServer(): Http2Server {
+function largeResponseServer(): Http2Server {
   const part = new Uint8Array(MIB / 4);
   const routes = new GrpcRoutes();
   routes.unary("/t.S/Large", (_request, call) => {
@@ -61,7 +61,7 @@ function ask(context: TestContext, server: Http2Server, path: string): QuickSock
 }
 
 test("a large answer to a quick client leaves over several turns of the event loop", async (context) => {
-  const socket = ask(context, largeAnswerServer(), "/t.S/Large");
+  const socket = ask(context, largeResponseServer(), "/t.S/Large");
   for (let before = 0; before < 16 * MIB; ) {
     const turnBytes = socket.takenBytes - before;
     assert.ok(turnBytes > 0 && turnBytes < 2 * MIB, `${turnBytes} bytes in one turn`);
@@ -71,7 +71,7 @@ test("a large answer to a quick client leaves over several turns of the event lo
 });
 
 test("large answers to many quick clients take turns, and a small one waits for none", async (context) => {
-  const server = largeAnswerServer();
+  const server = largeResponseServer();
   const sockets = Array.from({ length: 20 }, () => ask(context, server, "/t.S/Large"));
   const taken = (): number[] => sockets.map(({ takenBytes }) => takenBytes);
   const sum = (): number => taken().reduce((a, b) => a + b);
@@ -96,7 +96,7 @@ test("reads and writes on a TCP connection bypass the socket's stream", async (c
   });
   const write = context.mock.method(socket, "write");
   const push = context.mock.method(socket, "push");
-  largeAnswerServer().accept(socket, null);
+  largeResponseServer().accept(socket, null);
   const request = frame(DATA, END_STREAM, 1, message(new Uint8Array(0)));
   client.write(concatBytes([PREFACE, settings(), headers(1, grpcFields("/t.S/Small")), request]));
   client.resume();

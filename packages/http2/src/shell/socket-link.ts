@@ -34,7 +34,7 @@ export interface LinkOwner {
   /**
    * Schedules `link.flush()`. Responses are flushed before the current event-loop iteration ends.
    */
-  flushLater(link: SocketLink, isAnswer: boolean): void;
+  flushLater(link: SocketLink, isResponse: boolean): void;
   /** The connection threw an exception, which indicates a bug in this package. */
   onFailure(link: SocketLink, error: unknown): void;
   onLimit(link: SocketLink, limit: LimitName): void;
@@ -140,8 +140,8 @@ export class SocketLink implements ConnectionHost {
 
   // ---- ConnectionHost.
 
-  outputReady(isAnswer: boolean): void {
-    if (!this.#isReading && !this.#isFlushing) this.#owner.flushLater(this, isAnswer);
+  outputReady(isResponse: boolean): void {
+    if (!this.#isReading && !this.#isFlushing) this.#owner.flushLater(this, isResponse);
   }
 
   resumeSoon(): void {

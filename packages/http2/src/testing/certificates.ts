@@ -1,6 +1,6 @@
 /** Keys and certificates for tests only: one authority, and a server and a client signed by it. */
 
-export const AUTHORITY_CERTIFICATE = `-----BEGIN CERTIFICATE-----
+export const CA_CERTIFICATE = `-----BEGIN CERTIFICATE-----
 MIIBiDCCAS+gAwIBAgIUXoP2M6KBSUbvGUrP5w8QgzoU3LswCgYIKoZIzj0EAwIw
 GTEXMBUGA1UEAwwOdGVzdCBhdXRob3JpdHkwIBcNMjYxMTIwMTIxMjA2WhgPMjEy
 NjEwMjcxMjEyMDZaMBkxFzAVBgNVBAMMDnRlc3QgYXV0aG9yaXR5MFkwEwYHKoZI

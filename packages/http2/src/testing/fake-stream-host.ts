@@ -10,29 +10,29 @@ import { completeLimits, type Http2Limits } from "../core/limits.ts";
 import { Http2Counters, type LimitName, type SlowCall } from "../core/observer.ts";
 import { BufferPool } from "../core/output-buffer.ts";
 import type { ErrorCode } from "../core/protocol.ts";
-import { type CreditSink, ReceiveCredit } from "../core/receive-credit.ts";
+import { ReceiveWindow, type WindowUpdateSink } from "../core/receive-window.ts";
 import { SendFlow, type SendSink } from "../core/send-flow.ts";
 import type { Http2Stream } from "../core/stream.ts";
 import type { StreamHost } from "../core/stream-host.ts";
 import { tickAt } from "../core/ticks.ts";
 import { TimerWheel } from "../core/timer-wheel.ts";
-import { AnswerWriter } from "../grpc/answer-writer.ts";
 import type { CallServer } from "../grpc/call-server.ts";
 import type { Gzip } from "../grpc/compression.ts";
 import { HandlerSlots } from "../grpc/handler-slots.ts";
 import { RequestHead } from "../grpc/request-head.ts";
+import { ResponseWriter } from "../grpc/response-writer.ts";
 import type { Route } from "../grpc/routes.ts";
 import { ServerCall } from "../grpc/server-call.ts";
 import { DATA, describe, FrameParser, type SeenFrame } from "./frames.ts";
 
-export class FakeStreamHost implements StreamHost, SendSink, CreditSink {
+export class FakeStreamHost implements StreamHost, SendSink, WindowUpdateSink {
   readonly time = new FakeTime();
   readonly limits: Http2Limits;
   readonly counters = new Http2Counters();
   readonly wheel = new TimerWheel({ clock: this.time, timers: this.time });
   readonly writer = new FrameWriter({ pool: new BufferPool(), onReady: () => {}, nowMs: 0 });
   readonly sending: SendFlow;
-  readonly credit: ReceiveCredit;
+  readonly credit: ReceiveWindow;
   nowMs = 0;
   isEnded = false;
   /** Resets, stream errors and limits, in their order. */
@@ -42,7 +42,7 @@ export class FakeStreamHost implements StreamHost, SendSink, CreditSink {
   constructor(limits: Partial<Http2Limits> = {}) {
     this.limits = completeLimits(limits);
     this.sending = new SendFlow({ limits: this.limits, writer: this.writer, sink: this });
-    this.credit = new ReceiveCredit(this.limits, this);
+    this.credit = new ReceiveWindow(this.limits, this);
   }
 
   // ---- StreamHost.
@@ -75,7 +75,7 @@ export class FakeStreamHost implements StreamHost, SendSink, CreditSink {
     this.asked.push(`error ${code} ${reason}`);
   }
 
-  // ---- SendSink and CreditSink.
+  // ---- SendSink and WindowUpdateSink.
 
   outboxChanged(): void {}
 
@@ -124,7 +124,7 @@ export class FakeCallServer implements CallServer {
   readonly http: FakeStreamHost;
   readonly peer = { address: "test", tlsCommonName: null };
   readonly gzip: Gzip | null;
-  readonly answers: AnswerWriter;
+  readonly answers: ResponseWriter;
   readonly handlers: HandlerSlots;
   readonly measuresCalls: boolean;
   readonly slowCallMs: number;
@@ -136,7 +136,7 @@ export class FakeCallServer implements CallServer {
   constructor(options: FakeServerOptions = {}) {
     this.http = new FakeStreamHost(options.limits);
     this.gzip = options.gzip ?? null;
-    this.answers = new AnswerWriter(this.http);
+    this.answers = new ResponseWriter(this.http);
     this.handlers = new HandlerSlots(this.http, () => {});
     this.measuresCalls = options.measuresCalls ?? false;
     this.slowCallMs = options.slowCallMs ?? Number.POSITIVE_INFINITY;

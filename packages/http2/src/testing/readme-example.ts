@@ -9,9 +9,9 @@ export async function example(): Promise<string> {
   await new Promise<void>((resolve) => listener.listen(0, "127.0.0.1", resolve));
   const { port } = listener.address() as { port: number };
   const channel = await GrpcChannel.connect({ host: "127.0.0.1", port });
-  const answer = await channel.unary("/demo.Greeter/Hello", Buffer.from("hello"));
+  const response = await channel.unary("/demo.Greeter/Hello", Buffer.from("hello"));
   await channel.close();
   listener.close();
   await http2.shutdown(1_000);
-  return Buffer.from(answer).toString();
+  return Buffer.from(response).toString();
 }

@@ -19,16 +19,16 @@ for (const [name, take] of Object.entries(recipes)) {
     const etcd = new SmallEtcd();
     const { store } = etcd.connect();
     const first = await take(store);
-    let asked = 0;
+    let requested = 0;
     etcd.onCall = (method, metadata) => {
       if (method !== "Watch") return;
       assert.ok(metadata.some(([key, value]) => key === "hasleader" && value === "true"));
-      if (++asked <= 3) throw refusal("NoLeader");
+      if (++requested <= 3) throw refusal("NoLeader");
     };
     const second = take(store);
     await settled();
     await etcd.time.advanceSettled(1_000);
-    assert.equal(asked, 4);
+    assert.equal(requested, 4);
     await first.release();
     await (await second).release();
   });

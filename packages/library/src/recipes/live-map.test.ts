@@ -78,17 +78,17 @@ test("a closed LiveMap leaves no listener behind on the program's signal", async
 test("LiveMap outlasts a busy server when it reads its range again", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
-  let refusals = 0;
+  let rejections = 0;
   etcd.onCall = (method) => {
     if (etcd.calls.length === 2) etcd.compact();
-    if (etcd.calls.length < 3 || method !== "Range" || ++refusals > 3) return;
+    if (etcd.calls.length < 3 || method !== "Range" || ++rejections > 3) return;
     throw refusal("TooManyRequests");
   };
   const map = await LiveMap.open(store, { prefix: "f/" });
   await etcd.time.advanceSettled(2_000);
   await store.put("f/a", "1");
   await settled();
-  assert.deepEqual([refusals, map.failure, map.get("f/a")?.value], [4, null, "1"]);
+  assert.deepEqual([rejections, map.failure, map.get("f/a")?.value], [4, null, "1"]);
   map.close();
 });
 

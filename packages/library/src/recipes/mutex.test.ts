@@ -94,11 +94,11 @@ test("Mutex: after a pause the signal is right for those who kept it, and tells 
   const locks = [new Mutex(store, "m"), new Mutex(store, "n")].map((one) =>
     one.acquire({ ttlSeconds: 9 }),
   );
-  const [kept, heard] = await Promise.all(locks);
+  const [kept, received] = await Promise.all(locks);
   const { signal } = kept!;
   t.mock.method(etcd.time, "monotonicMs", () => 9_000);
   let hearings = 0;
-  heard!.signal.addEventListener("abort", () => hearings++);
+  received!.signal.addEventListener("abort", () => hearings++);
   assert.throws(() => signal.throwIfAborted(), { name: "LeaseLostError" });
   assert.equal(signal.aborted, true);
   await etcd.time.advanceSettled(9_000);

@@ -58,7 +58,7 @@ test("Queue: an item whose claim was not answered is done all the same", async (
   const worker = work(store);
   await settled();
   let failures = 0;
-  etcd.onAnswer = (method) => {
+  etcd.onResponse = (method) => {
     if (method === "Txn" && etcd.keys.some((key) => key.includes("claims")) && failures++ === 0) {
       unavailable();
     }
@@ -83,11 +83,11 @@ test("Queue: an item whose end was not answered is finished when it is asked aga
   const queue = new Queue(store, "q");
   await queue.push("a");
   for await (const item of queue.take()) {
-    etcd.onAnswer = () => {
+    etcd.onResponse = () => {
       throw new CallFailure({ status: 14, message: "closing", isSent: true });
     };
     await assert.rejects(item.finish());
-    etcd.onAnswer = () => {};
+    etcd.onResponse = () => {};
     assert.deepEqual([await item.finish(), await queue.size()], [true, 0]);
     break;
   }

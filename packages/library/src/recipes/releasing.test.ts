@@ -137,7 +137,7 @@ test("Semaphore: a place whose put failed late is left", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const lease = await store.lease(9);
-  etcd.onAnswer = (method) => {
+  etcd.onResponse = (method) => {
     if (method === "Put") unreachable();
   };
   await assert.rejects(new Semaphore(store, "x", { permits: 1 }).acquire({ lease }));

@@ -37,12 +37,12 @@ test("Schedule: a due time that may have been taken without an answer is left ou
   const etcd = new SmallEtcd();
   const { runs, end, stop } = schedule(etcd);
   await etcd.time.advanceSettled(1_000);
-  etcd.onAnswer = (method) => {
+  etcd.onResponse = (method) => {
     if (method !== "Txn") return;
     throw new CallFailure({ status: 14, message: "connection lost", isSent: true });
   };
   await etcd.time.advanceSettled(hourMs);
-  etcd.onAnswer = () => {};
+  etcd.onResponse = () => {};
   await etcd.time.advanceSettled(60_000);
   assert.equal(runs.length, 0);
   await etcd.time.advanceSettled(hourMs);

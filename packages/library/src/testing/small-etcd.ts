@@ -36,7 +36,7 @@ export class SmallEtcd {
   /** Events stay behind here, as on a busy member, while there is a list. */
   heldEvents: (() => void)[] | null = null;
   /** The same after the call was carried out. */
-  onAnswer: (method: string) => void = () => {};
+  onResponse: (method: string) => void = () => {};
   #revision = 1;
   #compactRevision = 0;
   #entries: mvccpb.KeyValue[] = [];
@@ -78,9 +78,9 @@ export class SmallEtcd {
       },
       unary: async (path, request, { metadata, timeoutMs, signal }) => {
         if (this.silent.has(endpoint)) throw await this.#silence(timeoutMs, signal);
-        const answer = this.#answer(path, request, metadata);
-        this.onAnswer(methodOf(path));
-        return answer;
+        const response = this.#answer(path, request, metadata);
+        this.onResponse(methodOf(path));
+        return response;
       },
       stream: (path, { metadata, timeoutMs }) => {
         const isSilent = this.silent.has(endpoint);

@@ -6,24 +6,24 @@
 
 import { membershippb } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
+import type { SlicedJobs } from "../background/sliced-jobs.ts";
 import type { Leading, Reading } from "../common/interfaces.ts";
-import type { MemberSettings, MemberWorld } from "../common/member-options.ts";
+import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
 import type { Disk } from "../disk/disk.ts";
 import type { EffectLoop } from "../log/effect-loop.ts";
 import type { Proposer } from "../log/proposer.ts";
-import type { SlicedJobs } from "../upkeep/sliced-jobs.ts";
 import { AlarmProposals } from "./alarm-proposals.ts";
 import { ClusterVersion } from "./cluster-version.ts";
 import { CorruptionMonitor, checkBeforeServing, type HashPorts } from "./corruption-monitor.ts";
 import { VERSION_TIMEOUT_MS } from "./member-versions.ts";
-import { encodeSetter } from "./membership-form.ts";
+import { encodeSetter } from "./membership-format.ts";
 import { Publication } from "./publication.ts";
 import { VersionMonitor } from "./version-monitor.ts";
 
 export interface ClusterDutiesOptions {
   readonly disk: Disk;
   readonly settings: MemberSettings;
-  readonly world: Pick<MemberWorld, "clock" | "timers" | "logger" | "peerRequests">;
+  readonly world: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "peerRequests">;
   readonly proposer: Proposer;
   readonly jobs: SlicedJobs;
   readonly requestTimeoutMs: number;

@@ -79,10 +79,10 @@ export class ClusterVersion {
   /** Fails the member and returns false if its release is older than `clusterVersion`. */
   #admits(clusterVersion: string): boolean {
     const { serverVersion, logger, failed } = this.#options;
-    const refusal = releaseRefusal({ ownServer: serverVersion, clusterVersion });
-    if (refusal === null) return true;
-    logger.error(refusal.message, refusal.fields);
-    failed(new OutdatedRelease(refusal.message));
+    const rejection = releaseRefusal({ ownServer: serverVersion, clusterVersion });
+    if (rejection === null) return true;
+    logger.error(rejection.message, rejection.fields);
+    failed(new OutdatedRelease(rejection.message));
     return false;
   }
 

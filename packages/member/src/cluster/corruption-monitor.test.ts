@@ -127,8 +127,8 @@ test("checkPeriodically() raises one alarm, for the first finding", async () => 
     [[hashed(1)], told(1, { compactRevision: 3 }), 1n],
     [[hashed(1)], told(2), 1n],
   ];
-  for (const [own, answer, accused] of rows) {
-    const { monitor, alarms } = cluster({ 1: () => answer, 2: () => told(8) }, { own });
+  for (const [own, response, accused] of rows) {
+    const { monitor, alarms } = cluster({ 1: () => response, 2: () => told(8) }, { own });
     await monitor.checkPeriodically();
     assert.deepEqual(alarms, [accused]);
   }
@@ -195,7 +195,7 @@ test("checkCompactHashes() goes to an older hash when not all could be compared"
   );
   await monitor.checkCompactHashes();
   assert.deepEqual(
-    requests.asked.map((asked) => asked.slice(0, 9)),
+    requests.asked.map((requested) => requested.slice(0, 9)),
     ["hashKv(9)", "hashKv(9)", "hashKv(8)", "hashKv(8)"],
   );
   assert.deepEqual(alarms, []);

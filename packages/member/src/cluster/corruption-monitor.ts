@@ -31,17 +31,17 @@ export interface HashPorts {
 }
 
 /** A peer's hash, or the error that it returned or that the request failed with. */
-type PeerAnswer =
+type PeerResponse =
   | { readonly id: bigint; readonly hash: PeerHash }
   | { readonly id: bigint; readonly hash: null; readonly error: RequestError | PeerRequestError };
 
-async function askPeers(ports: HashPorts, revision: number): Promise<readonly PeerAnswer[]> {
-  const answers: PeerAnswer[] = [];
+async function queryPeers(ports: HashPorts, revision: number): Promise<readonly PeerResponse[]> {
+  const responses: PeerResponse[] = [];
   for (const { id, peerUrls } of ports.members()) {
     if (id === ports.ownId) continue;
     try {
       const limits = { timeoutMs: ports.timeoutMs };
-      answers.push({ id, hash: await ports.requests.hashKv(peerUrls, revision, limits) });
+      responses.push({ id, hash: await ports.requests.hashKv(peerUrls, revision, limits) });
     } catch (error) {
       if (!(error instanceof RequestError || error instanceof PeerRequestError)) throw error;
       ports.log.warn("failed hash kv request", {
@@ -50,10 +50,10 @@ async function askPeers(ports: HashPorts, revision: number): Promise<readonly Pe
         "requested-revision": revision,
         error: error.message,
       });
-      answers.push({ id, hash: null, error });
+      responses.push({ id, hash: null, error });
     }
   }
-  return answers;
+  return responses;
 }
 
 /**
@@ -73,14 +73,14 @@ export async function checkBeforeServing(ports: HashPorts): Promise<string | nul
     return `${ownText} failed to fetch hash (${error.message})`;
   }
   let differCount = 0;
-  for (const answer of await askPeers(ports, own.hashRevision)) {
-    const remote = { ...fields, "remote-peer-id": memberIdText(answer.id) };
-    if (answer.hash === null) {
-      const reason = whyUnfit(answer.error);
+  for (const response of await queryPeers(ports, own.hashRevision)) {
+    const remote = { ...fields, "remote-peer-id": memberIdText(response.id) };
+    if (response.hash === null) {
+      const reason = whyUnfit(response.error);
       if (reason !== null) log.warn(reason, remote);
       continue;
     }
-    const { hash, compactRevision } = answer.hash;
+    const { hash, compactRevision } = response.hash;
     if (hash === own.hash) continue;
     const values = {
       ...remote,
@@ -181,7 +181,7 @@ export class CorruptionMonitor {
   async checkPeriodically(): Promise<void> {
     const ports = this.#ports;
     const first = await ports.hashNow();
-    const answers = await askPeers(ports, first.hashRevision);
+    const answers = await queryPeers(ports, first.hashRevision);
     await ports.linearizableRead();
     const second = await ports.hashNow();
     if (this.#isStopped) return;
@@ -206,9 +206,9 @@ export class CorruptionMonitor {
     for (const own of ports.storedHashes()) {
       if (own.hashRevision <= this.#verifiedRevision) break;
       checkedCount++;
-      const answers = await askPeers(ports, own.hashRevision);
+      const responses = await queryPeers(ports, own.hashRevision);
       if (this.#isStopped) return;
-      if (answers.length > 0 && this.#judge(own, answers)) break;
+      if (responses.length > 0 && this.#judge(own, responses)) break;
     }
     ports.log.info("finished compaction hash check", { "number-of-hashes-checked": checkedCount });
   }
@@ -217,9 +217,9 @@ export class CorruptionMonitor {
    * Logs the result for one hash and raises any alarms. Returns true if older hashes can be
    * skipped.
    */
-  #judge(own: StoredHash, answers: readonly PeerAnswer[]): boolean {
+  #judge(own: StoredHash, answers: readonly PeerResponse[]): boolean {
     const ports = this.#ports;
-    const verdict = judgeCompactHash({ ownId: ports.ownId, own, answers });
+    const verdict = checkCompactHash({ ownId: ports.ownId, own, answers });
     const fields = { revision: own.hashRevision, "compact-revision": own.compactRevision };
     switch (verdict.kind) {
       case "equal":
@@ -262,7 +262,7 @@ function accuse(evidence: {
   readonly ownId: bigint;
   readonly first: StoredHash;
   readonly second: StoredHash;
-  readonly answers: readonly PeerAnswer[];
+  readonly answers: readonly PeerResponse[];
 }): readonly Accusation[] {
   const { ownId, first, second, answers } = evidence;
   const found: Accusation[] = [];
@@ -295,10 +295,10 @@ type CompactVerdict =
   | { readonly kind: "equal" | "incomplete" | "unknown culprit" }
   | { readonly kind: "culprits"; readonly ids: readonly bigint[] };
 
-function judgeCompactHash(evidence: {
+function checkCompactHash(evidence: {
   readonly ownId: bigint;
   readonly own: StoredHash;
-  readonly answers: readonly PeerAnswer[];
+  readonly answers: readonly PeerResponse[];
 }): CompactVerdict {
   const { ownId, own, answers } = evidence;
   const holders = new Map<number, bigint[]>([[own.hash, [ownId]]]);

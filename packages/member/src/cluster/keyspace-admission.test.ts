@@ -24,7 +24,7 @@ function start(versions: (url: string) => PeerVersions | Promise<PeerVersions>) 
     clusterVersion: null,
   });
   const time = new FakeTime();
-  let asked = 0;
+  let requested = 0;
   const admission = new KeyspaceAdmission({
     id: 1n,
     members,
@@ -32,13 +32,13 @@ function start(versions: (url: string) => PeerVersions | Promise<PeerVersions>) 
     logger: { warn: () => {} },
     requests: {
       versions: async ([url]) => {
-        asked++;
+        requested++;
         return versions(url!);
       },
     },
   });
   const check = (): Promise<RequestError | null> => new Promise((done) => admission.check(done));
-  return { check, time, asked: () => asked };
+  return { check, time, asked: () => requested };
 }
 
 const go = (server: string): PeerVersions => ({ server, cluster: null, storage: null });
@@ -89,5 +89,5 @@ test("KeyspaceAdmission keeps no request waiting while a silent member is asked 
   assert.equal(await check(), null);
   assert.equal(await check(), null);
   assert.equal(asked(), 3);
-  for (const answer of silent) answer();
+  for (const respond of silent) respond();
 });

@@ -14,11 +14,11 @@ import { RequestError } from "@kvorum/proto";
 import { type Member, type Members, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 
-const ASK_TIMEOUT_MS = 1000;
+const QUERY_TIMEOUT_MS = 1000;
 /** Cache TTL for a member that can apply v2 requests; it may restart with a different binary. */
-const BELIEVED_MS = 60_000;
+const PEER_KIND_TTL_MS = 60_000;
 /** Cache TTL for a member that cannot apply v2 requests or was unreachable. */
-const DOUBTED_MS = 3000;
+const NEGATIVE_CACHE_TTL_MS = 3000;
 const FIRST_WITHOUT_V2: MinorVersion = { major: 3, minor: 6 };
 
 export interface KeyspaceAdmissionOptions {
@@ -47,27 +47,27 @@ export class KeyspaceAdmission {
   }
 
   /** Calls `decided` once, usually synchronously, with null or the reason to reject the request. */
-  check(decided: (refusal: RequestError | null) => void): void {
+  check(decided: (rejection: RequestError | null) => void): void {
     const { clock, id, members } = this.#options;
     const nowMs = clock.monotonicMs();
     const awaited: Promise<void>[] = [];
     for (const member of members.list) {
       const verdict = this.#verdicts.get(member.id);
       if (member.id === id || (verdict?.untilMs ?? 0) > nowMs) continue;
-      const answer = this.#askAgain(member);
-      if ((verdict?.usableUntilMs ?? 0) <= nowMs) awaited.push(answer);
+      const response = this.#askAgain(member);
+      if ((verdict?.usableUntilMs ?? 0) <= nowMs) awaited.push(response);
     }
     if (awaited.length === 0) decided(this.#refusal());
     else void Promise.all(awaited).then(() => decided(this.#refusal()));
   }
 
   #askAgain(member: Member): Promise<void> {
-    let answer = this.#asking.get(member.id);
-    if (answer === undefined) {
-      answer = this.#ask(member).finally(() => this.#asking.delete(member.id));
-      this.#asking.set(member.id, answer);
+    let response = this.#asking.get(member.id);
+    if (response === undefined) {
+      response = this.#ask(member).finally(() => this.#asking.delete(member.id));
+      this.#asking.set(member.id, response);
     }
-    return answer;
+    return response;
   }
 
   #refusal(): RequestError | null {
@@ -81,7 +81,7 @@ export class KeyspaceAdmission {
     let appliesV2 = true;
     let isReached = true;
     try {
-      const versions = await requests.versions(member.peerUrls, { timeoutMs: ASK_TIMEOUT_MS });
+      const versions = await requests.versions(member.peerUrls, { timeoutMs: QUERY_TIMEOUT_MS });
       appliesV2 = applyV2(versions);
       if (!appliesV2) {
         logger.warn("refused a request of the v2 API: a member cannot apply it", {
@@ -95,9 +95,9 @@ export class KeyspaceAdmission {
       appliesV2 = this.#verdicts.get(member.id)?.appliesV2 ?? true;
     }
     const nowMs = clock.monotonicMs();
-    const untilMs = nowMs + (isReached && appliesV2 ? BELIEVED_MS : DOUBTED_MS);
+    const untilMs = nowMs + (isReached && appliesV2 ? PEER_KIND_TTL_MS : NEGATIVE_CACHE_TTL_MS);
     // A reachable member responds quickly and may have changed binary, so wait for its refresh.
-    const usableUntilMs = isReached ? untilMs : nowMs + BELIEVED_MS;
+    const usableUntilMs = isReached ? untilMs : nowMs + PEER_KIND_TTL_MS;
     this.#verdicts.set(member.id, { appliesV2, untilMs, usableUntilMs });
   }
 }

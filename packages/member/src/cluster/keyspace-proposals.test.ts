@@ -16,12 +16,12 @@ test("KeyspaceProposals refuses paths outside the part of the tree that a reques
   });
   const verdict = (request: KeyspaceRequest): string | null => {
     const before = proposed;
-    let refusal: RequestError | null = null;
+    let rejection: RequestError | null = null;
     proposals.propose(request, (error, _outcome) => {
-      refusal = error;
+      rejection = error;
     });
-    assert.equal(proposed === before, refusal !== null);
-    return (refusal as RequestError | null)?.code ?? null;
+    assert.equal(proposed === before, rejection !== null);
+    return (rejection as RequestError | null)?.code ?? null;
   };
   const put = { method: "PUT", value: "v" } as const;
   for (const path of ["/1", "/1/k", "/1/../1/k"]) assert.equal(verdict({ ...put, path }), null);

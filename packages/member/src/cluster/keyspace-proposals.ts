@@ -26,9 +26,9 @@ export class KeyspaceProposals implements KeyspaceWriting {
       settled(new RequestError("PermissionDenied"), null);
       return;
     }
-    this.#admission.check((refusal) => {
-      if (refusal !== null) {
-        settled(refusal, null);
+    this.#admission.check((rejection) => {
+      if (rejection !== null) {
+        settled(rejection, null);
         return;
       }
       this.#proposer.proposeEntry(

@@ -26,7 +26,7 @@ export interface MemberVersionsPorts {
  * Queries the members sequentially, as etcd does, so each unresponsive member adds a full timeout.
  * Rejects only on a bug.
  */
-export async function askVersions(
+export async function queryVersions(
   members: readonly AskedMember[],
   { requests, log, timeoutMs }: MemberVersionsPorts,
 ): Promise<KnownVersions> {

@@ -78,13 +78,13 @@ export class MembershipChanges implements Membership {
     settled: ChangeSettled,
   ): () => void {
     const { absentVoter, loop } = this.#options;
-    const refusal = loop.hasStopped
+    const rejection = loop.hasStopped
       ? new RequestError("Stopped")
       : this.#waiting.size >= MAX_WAITING_CHANGES
         ? new RequestError("TooManyRequests")
         : null;
-    if (refusal !== null) {
-      settled(refusal);
+    if (rejection !== null) {
+      settled(rejection);
       return () => {};
     }
     const isRemoval = change.type === raftpb.ConfChangeType.ConfChangeRemoveNode;
@@ -103,9 +103,9 @@ export class MembershipChanges implements Membership {
     loop.proposeConfChange(change, () => {
       if (!this.#waiting.has(change.id)) return false;
       if (loop.changesCount === changesCount || this.#due.has(change.id)) return true;
-      const refusal = this.refusalOf(change);
-      if (refusal !== null) this.#settle(change.id, refusal);
-      return refusal === null;
+      const rejection = this.refusalOf(change);
+      if (rejection !== null) this.#settle(change.id, rejection);
+      return rejection === null;
     });
   }
 

@@ -76,8 +76,8 @@ export class Promotions {
         throw new RequestError("LearnerNotReady");
       }
       if (membership.isStrict) {
-        const refusal = checkPromoteMember(membership.view(), id);
-        if (refusal !== null) throw refusal;
+        const rejection = checkPromoteMember(membership.view(), id);
+        if (rejection !== null) throw rejection;
       }
       const promoted = { id, name: "", peerUrls: [], clientUrls: [], isLearner: false };
       const change = {

@@ -5,7 +5,7 @@ import { RequestError } from "@kvorum/proto";
 import type { Member, Members } from "@kvorum/store";
 import type { Waiter } from "../common/interfaces.ts";
 import { FakePeerRequests, recordLog } from "../testing/fakes.ts";
-import type { MembershipSetter, SetterForm } from "./membership-form.ts";
+import type { MembershipSetter, SetterForm } from "./membership-format.ts";
 import { Publication } from "./publication.ts";
 
 const OWN: Member = { id: 1n, name: "", peerUrls: [], clientUrls: [], isLearner: false };

@@ -1,7 +1,7 @@
 /**
  * Publishes this member's name and client URLs through the log once per startup, and the cluster
  * version when it is the leader. Both use the encoding that all members can read
- * (cluster/membership-form.ts). docs/spec/apply.md 3 and 7.
+ * (cluster/membership-format.ts). docs/spec/apply.md 3 and 7.
  *
  * Attributes are published only once this member is known to be in the cluster, because Go etcd
  * crashes on attributes for an unknown member.
@@ -12,8 +12,8 @@ import type { PeerRequests } from "@kvorum/peer";
 import { type Members, memberIdText } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { Waiter } from "../common/interfaces.ts";
-import { askVersions, VERSION_TIMEOUT_MS } from "./member-versions.ts";
-import { type MembershipSetter, type SetterForm, settleForm } from "./membership-form.ts";
+import { queryVersions, VERSION_TIMEOUT_MS } from "./member-versions.ts";
+import { type MembershipSetter, type SetterForm, settleForm } from "./membership-format.ts";
 import type { VersionDecision } from "./version-monitor.ts";
 
 /** Delay before retrying a failed publication. */
@@ -98,12 +98,12 @@ export class Publication {
   #settleForm(): Promise<SetterForm> {
     const { id, members, requests, clock, timers, logger } = this.#options;
     // A member that is down is queried repeatedly; log the failure only once.
-    const told = new Set<unknown>();
+    const reported = new Set<unknown>();
     const log: Pick<Logger, "warn"> = {
       warn: (message, fields) => {
         const member = fields?.["remote-member-id"];
-        if (!told.has(member)) logger.warn(message, fields);
-        told.add(member);
+        if (!reported.has(member)) logger.warn(message, fields);
+        reported.add(member);
       },
     };
     return settleForm({
@@ -112,7 +112,7 @@ export class Publication {
       signal: this.#stopping.signal,
       clusterVersion: () => members.clusterVersion,
       askOthers: () =>
-        askVersions(
+        queryVersions(
           members.list.filter((member) => member.id !== id),
           { requests, log, timeoutMs: VERSION_TIMEOUT_MS },
         ),

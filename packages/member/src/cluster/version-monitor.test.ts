@@ -171,11 +171,11 @@ test("VersionMonitor asks again where a downgrade was ended while it asked", asy
   let release = "3.7.1";
   requests.answers.set("http://2", {
     versions: () => {
-      const answer = server(release);
+      const response = server(release);
       // The last member is brought back to 3.6, then the rest of the downgrade is given up.
       release = "3.6.4";
       state.target = null;
-      return answer;
+      return response;
     },
   });
   monitor.start();

@@ -17,7 +17,7 @@ import {
 } from "@kvorum/base";
 import type { PeerVersions } from "@kvorum/peer";
 import type { Logger } from "@kvorum/telemetry";
-import { type AskedMember, askVersions, type MemberVersionsPorts } from "./member-versions.ts";
+import { type AskedMember, type MemberVersionsPorts, queryVersions } from "./member-versions.ts";
 
 /** Delay between polls. */
 const POLL_PAUSE_MS = 4000;
@@ -134,7 +134,7 @@ export class VersionMonitor {
       current !== this.#writtenAt &&
       ports.clusterVersion() === current &&
       ports.downgradeTarget() === downgradeTarget;
-    const servers = await askServers(ports);
+    const servers = await queryServers(ports);
     if (this.#isStopped || !ports.isLeader()) return;
     if (current === this.#writtenAt) return;
     if (!isDue()) {
@@ -175,7 +175,7 @@ export class VersionMonitor {
     const ports = this.#ports;
     const target = ports.downgradeTarget();
     if (target === null || !ports.isLeader()) return;
-    const servers = await askServers(ports);
+    const servers = await queryServers(ports);
     if (this.#isStopped || !ports.isLeader() || ports.downgradeTarget() !== target) return;
     if (!isDowngradeComplete(target, servers)) return;
     ports.log.info("the cluster has been downgraded", { "cluster-version": target });
@@ -184,9 +184,9 @@ export class VersionMonitor {
 }
 
 /** Returns the server versions of all members; null for a member that did not report one. */
-async function askServers(ports: VersionMonitorPorts): Promise<readonly (MinorVersion | null)[]> {
+async function queryServers(ports: VersionMonitorPorts): Promise<readonly (MinorVersion | null)[]> {
   const others = ports.members().filter(({ id }) => id !== ports.ownId);
-  const known = await askVersions(others, ports);
+  const known = await queryVersions(others, ports);
   return [ports.ownVersions(), ...known.values()].map((versions) =>
     versions === null ? null : parseVersion(versions.server),
   );

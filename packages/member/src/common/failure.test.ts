@@ -3,22 +3,22 @@ import { test } from "node:test";
 import { Failure } from "./failure.ts";
 
 test("Failure tells its listener the first error, once, also one from before it listened", () => {
-  for (const isEarly of [false, true]) {
+  for (const isTokenPending of [false, true]) {
     const failure = new Failure();
-    const heard: unknown[] = [];
-    if (!isEarly) failure.listen((error) => heard.push(error));
+    const received: unknown[] = [];
+    if (!isTokenPending) failure.listen((error) => received.push(error));
     failure.report("first");
     failure.report("second");
-    if (isEarly) failure.listen((error) => heard.push(error));
-    assert.deepEqual(heard, ["first"]);
+    if (isTokenPending) failure.listen((error) => received.push(error));
+    assert.deepEqual(received, ["first"]);
     assert.equal(failure.hasHappened, true);
   }
 });
 
 test("Failure.guard() reports what is thrown, and runs nothing afterwards", () => {
   const failure = new Failure();
-  const heard: unknown[] = [];
-  failure.listen((error) => heard.push(error));
+  const received: unknown[] = [];
+  failure.listen((error) => received.push(error));
   let runs = 0;
   failure.guard(() => runs++);
   assert.equal(failure.hasHappened, false);
@@ -27,5 +27,5 @@ test("Failure.guard() reports what is thrown, and runs nothing afterwards", () =
     throw error;
   });
   failure.guard(() => runs++);
-  assert.deepEqual([runs, heard], [1, [error]]);
+  assert.deepEqual([runs, received], [1, [error]]);
 });

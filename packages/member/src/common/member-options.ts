@@ -112,7 +112,7 @@ export interface BootstrapMember {
  * All of a member's external dependencies: the six interfaces that the simulator replaces.
  * Production passes the real implementations (open-member.ts).
  */
-export interface MemberWorld {
+export interface MemberEnvironment {
   readonly clock: Clock;
   readonly timers: Timers;
   readonly random: Random;

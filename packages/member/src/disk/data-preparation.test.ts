@@ -166,7 +166,7 @@ const twoMembers = encodeSnapshotTree({
   clusterVersion: "3.4.0",
 });
 
-const world = { fileSystem, timers, engine, logger };
+const environment = { fileSystem, timers, engine, logger };
 
 async function withStore<T>(dataDir: string, read: (backend: Backend) => T): Promise<T> {
   const backend = engine.open({
@@ -220,7 +220,7 @@ test("prepareData() takes membership and configuration as of the database's appl
       backend.put("members_removed", utf8ToBytes("3"), utf8ToBytes("removed"));
     },
   });
-  const prepared = await prepareData(settings, places, world);
+  const prepared = await prepareData(settings, places, environment);
   assert.deepEqual(prepared, { takenOver: { appliedIndex: 8 }, installed: null });
   await withStore(places.dataDir, (backend) => {
     assert.deepEqual(readMembership(backend), {
@@ -238,7 +238,7 @@ test("prepareData() takes membership and configuration as of the database's appl
   const after = listing(places.dataDir);
   assert.ok(after.includes("member/snap/db.imported"));
   assert.ok(!after.includes("member/snap/db"));
-  assert.deepEqual(await prepareData(settings, places, world), {
+  assert.deepEqual(await prepareData(settings, places, environment), {
     takenOver: null,
     installed: null,
   });
@@ -250,7 +250,7 @@ test("prepareData() starts from the newest snapshot file that the log records", 
     snapshotIndex: 4,
     consistentIndex: 5,
   });
-  await prepareData(settings, places, world);
+  await prepareData(settings, places, environment);
   await withStore(places.dataDir, (backend) => {
     assert.deepEqual(readMembership(backend), {
       members: [member(1n, "one")],
@@ -267,7 +267,7 @@ test("prepareData() leaves all to the log where the database never held an index
     entries: [...FIRST_MEMBERS, empty],
     fill: (backend) => backend.put("members", utf8ToBytes("1"), encodeMember(member(1n))),
   });
-  await prepareData(settings, places, world);
+  await prepareData(settings, places, environment);
   await withStore(places.dataDir, (backend) => {
     assert.deepEqual(readMembership(backend).members, []);
     assert.equal(backend.get("meta", metaKeys.confState), undefined);
@@ -296,7 +296,7 @@ test("prepareData() believes the records of a database from 3.6 on whose snapsho
   wal.saveSnapshot({ index: 3, term: TERM, confState });
   wal.sync();
   wal.close();
-  await prepareData(settings, places, world);
+  await prepareData(settings, places, environment);
   await withStore(places.dataDir, (backend) => {
     assert.equal(readMembership(backend).members.length, 2);
     assert.deepEqual(decodeConfState(backend.get("meta", metaKeys.confState)!), {
@@ -309,17 +309,17 @@ test("prepareData() believes the records of a database from 3.6 on whose snapsho
 
 test("prepareData() ends a take-over that a crash interrupted before the rename", async () => {
   const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
-  await prepareData(settings, places, world);
+  await prepareData(settings, places, environment);
   const snap = join(places.dataDir, "member", "snap");
   fs.renameSync(join(snap, "db.imported"), join(snap, "db"));
-  assert.deepEqual(await prepareData(settings, places, world), {
+  assert.deepEqual(await prepareData(settings, places, environment), {
     takenOver: null,
     installed: null,
   });
   assert.ok(fs.existsSync(join(snap, "db.imported")));
   // A database that a Go member has changed since is another one.
   await writeDatabase(join(snap, "db"), 3);
-  await assert.rejects(prepareData(settings, places, world), { code: "unusable" });
+  await assert.rejects(prepareData(settings, places, environment), { code: "unusable" });
 });
 
 test("prepareData() takes the received database where a crash came before Go's exchange", async () => {
@@ -329,11 +329,11 @@ test("prepareData() takes the received database where a crash came before Go's e
     consistentIndex: 2,
   });
   const snap = join(places.dataDir, "member", "snap");
-  await assert.rejects(prepareData(settings, places, world), /ends at index 2, before.* 4/);
+  await assert.rejects(prepareData(settings, places, environment), /ends at index 2, before.* 4/);
   await writeDatabase(join(snap, "0000000000000004.snap.db"), 4, (backend) =>
     backend.put("alarm", utf8ToBytes("x"), utf8ToBytes("")),
   );
-  await prepareData(settings, places, world);
+  await prepareData(settings, places, environment);
   await withStore(places.dataDir, (backend) => {
     assert.ok(backend.get("alarm", utf8ToBytes("x")));
     assert.deepEqual(appliedOf(backend), { index: 4, term: TERM });
@@ -361,7 +361,7 @@ test("prepareData() takes the keys of the v2 API from the snapshot and the log b
     consistentIndex: 4,
     tree: utf8ToBytes(tree),
   });
-  await prepareData(settings, places, world);
+  await prepareData(settings, places, environment);
   await withStore(places.dataDir, (backend) => {
     const { index, nodes, events } = readKeyspaceImage(backend);
     // The removal of a member takes two.
@@ -387,7 +387,7 @@ interface Refusal {
   readonly expected: RegExp;
 }
 
-const refusals: readonly Refusal[] = [
+const rejections: readonly Refusal[] = [
   {
     what: "an entry of a kind that etcd never applies",
     data: {
@@ -445,11 +445,11 @@ const refusals: readonly Refusal[] = [
   },
 ];
 
-for (const { what, data, expected } of refusals) {
+for (const { what, data, expected } of rejections) {
   test(`prepareData() refuses ${what}, and changes nothing`, async () => {
     const places = await goDirectory(data);
     const before = listing(places.dataDir);
-    await assert.rejects(prepareData(settings, places, world), expected);
+    await assert.rejects(prepareData(settings, places, environment), expected);
     assert.deepEqual(listing(places.dataDir), before);
   });
 }
@@ -459,7 +459,7 @@ test("prepareData() leaves out attributes that are no JSON", async () => {
     entries: [...FIRST_MEMBERS, v2Put("/0/members/1/attributes", "{oops")],
     consistentIndex: 3,
   });
-  const { takenOver } = await prepareData(settings, places, world);
+  const { takenOver } = await prepareData(settings, places, environment);
   assert.deepEqual(takenOver, { appliedIndex: 3 });
 });
 
@@ -475,7 +475,10 @@ test("prepareData() refuses unknown buckets, and changes nothing", async () => {
   await writer.finish();
   file.close();
   const before = listing(places.dataDir);
-  await assert.rejects(prepareData(settings, places, world), /snap.db: unknown buckets strange/);
+  await assert.rejects(
+    prepareData(settings, places, environment),
+    /snap.db: unknown buckets strange/,
+  );
   assert.deepEqual(listing(places.dataDir), before);
 });
 
@@ -484,12 +487,14 @@ test("prepareData() refuses a database without its log, and one whose member run
   const walDirectory = join(places.dataDir, "member", "wal");
   const marker = { index: 0, term: 0 };
   const { wal } = Wal.open({ directory: walDirectory, fileSystem, snapshot: marker });
-  await assert.rejects(prepareData(settings, places, world), { code: "locked" });
+  await assert.rejects(prepareData(settings, places, environment), { code: "locked" });
   wal.close();
   fs.renameSync(walDirectory, `${walDirectory}-elsewhere`);
-  await assert.rejects(prepareData(settings, places, world), /its log is not in .*wal/);
+  await assert.rejects(prepareData(settings, places, environment), /its log is not in .*wal/);
   const elsewhere = { ...places, walDir: `${walDirectory}-elsewhere` };
-  assert.deepEqual((await prepareData(settings, elsewhere, world)).takenOver, { appliedIndex: 2 });
+  assert.deepEqual((await prepareData(settings, elsewhere, environment)).takenOver, {
+    appliedIndex: 2,
+  });
 });
 
 test("prepareData() refuses a database with one log beside it and another in --wal-dir", async () => {
@@ -499,11 +504,11 @@ test("prepareData() refuses a database with one log beside it and another in --w
   fs.cpSync(beside, walDir, { recursive: true });
   const before = listing(places.dataDir);
   await assert.rejects(
-    prepareData(settings, { ...places, walDir }, world),
+    prepareData(settings, { ...places, walDir }, environment),
     /snap.db: there is a log in .*member.wal and another in .*wal-old/,
   );
   assert.deepEqual(listing(places.dataDir), before);
-  await prepareData(settings, { ...places, walDir: beside }, world);
+  await prepareData(settings, { ...places, walDir: beside }, environment);
 });
 
 test("prepareData() goes on with --wal-dir where an old copy of the log is left, or a link to it", async () => {
@@ -517,22 +522,22 @@ test("prepareData() goes on with --wal-dir where an old copy of the log is left,
       const old = await goDirectory({ entries: FIRST_MEMBERS.slice(0, 1), consistentIndex: 1 });
       fs.cpSync(join(old.dataDir, "member", "wal"), beside, { recursive: true });
     }
-    const { takenOver } = await prepareData(settings, { ...places, walDir }, world);
+    const { takenOver } = await prepareData(settings, { ...places, walDir }, environment);
     assert.deepEqual(takenOver, { appliedIndex: 2 }, leftover);
   }
 });
 
 test("prepareData() refuses a store without its log, and writes none", async () => {
   const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
-  await prepareData(settings, places, world);
+  await prepareData(settings, places, environment);
   const walDirectory = join(places.dataDir, "member", "wal");
   fs.renameSync(walDirectory, `${walDirectory}-elsewhere`);
   const before = listing(places.dataDir);
   const refused = /kvorum.mdb: its log is not in .*wal; .*--wal-dir.*--force-new-cluster/;
-  await assert.rejects(prepareData(settings, places, world), refused);
+  await assert.rejects(prepareData(settings, places, environment), refused);
   assert.deepEqual(listing(places.dataDir), before);
-  await prepareData(settings, { ...places, walDir: `${walDirectory}-elsewhere` }, world);
-  await prepareData({ ...settings, forceNewCluster: true }, places, world);
+  await prepareData(settings, { ...places, walDir: `${walDirectory}-elsewhere` }, environment);
+  await prepareData({ ...settings, forceNewCluster: true }, places, environment);
 });
 
 /** Keeps what it opened, as a disk would. */
@@ -553,7 +558,7 @@ for (const kind of ["lmdb", "memory"] as const) {
     });
     const snap = join(places.dataDir, "member", "snap");
     const ownEngine = kind === "lmdb" ? engine : memoryEngine();
-    const ownWorld = { ...world, engine: ownEngine };
+    const ownWorld = { ...environment, engine: ownEngine };
     fs.rmSync(join(snap, "db"));
     const open = (): Backend =>
       ownEngine.open({ directory: snap, onFailure: (error) => assert.fail(String(error)) });
@@ -638,7 +643,7 @@ test("prepareData() can be cut off at any change of the disk, and begins or ends
     assert.ok(isTaken || database === "db", `at change ${change}`);
     assert.deepEqual(fs.readFileSync(join(snap, database)), original);
     seen = { before: seen.before + (isTaken ? 0 : 1), after: seen.after + (isTaken ? 1 : 0) };
-    await prepareData(settings, places, world);
+    await prepareData(settings, places, environment);
     await withStore(dataDir, (backend) => {
       assert.deepEqual(
         readMembership(backend).members.map(({ id }) => id),

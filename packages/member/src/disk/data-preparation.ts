@@ -19,7 +19,7 @@ import {
 import type { MemberDirectories } from "../common/member-options.ts";
 import { takeOverGoMember } from "./go-take-over.ts";
 import { LOST_LOG_ADVICE } from "./lost-tail.ts";
-import type { PreparationSettings, PreparationWorld } from "./preparation-task.ts";
+import type { PreparationEnvironment, PreparationSettings } from "./preparation-task.ts";
 import { installReceived } from "./received-database.ts";
 
 export interface PreparedData {
@@ -37,7 +37,7 @@ export interface PreparedData {
 export async function prepareData(
   settings: PreparationSettings,
   places: MemberDirectories,
-  world: PreparationWorld,
+  world: PreparationEnvironment,
 ): Promise<PreparedData> {
   const { fileSystem, logger } = world;
   const directory = openDataDirectory({

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { StorageError } from "@kvorum/storage";
-import { SNAP_DIRECTORY, snapshotSite, soonTimers } from "../snapshots/testing/snapshot-site.ts";
+import { SNAP_DIRECTORY, snapshotSite, soonTimers } from "../snapshots/testing/snapshot-fixture.ts";
 import { exportDatabase, isExportFile } from "./database-export.ts";
 
 test("exportDatabase() leaves room for the member's own writes, or begins nothing", async () => {

@@ -14,7 +14,7 @@ import {
   exportBbolt,
   metaKeys,
   readUint64,
-  requireRoom,
+  requireFreeSpace,
   type StoreCopies,
 } from "@kvorum/storage";
 import {
@@ -60,7 +60,7 @@ export async function exportDatabase(
   const others = unfinished.get(disk) ?? new Map<string, number>();
   unfinished.set(disk, others);
   const sizeBytes = backend.sizeInUseBytes;
-  requireRoom(disk.fileSystem, { path, sizeBytes: sizeBytes + missingBytes(disk, others) });
+  requireFreeSpace(disk.fileSystem, { path, sizeBytes: sizeBytes + missingBytes(disk, others) });
   others.set(path, sizeBytes);
   try {
     return await writeDatabase(disk, path, ports);

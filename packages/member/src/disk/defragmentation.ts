@@ -2,13 +2,13 @@
 
 import { formatSize } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
-import type { MemberWorld } from "../common/member-options.ts";
+import type { MemberEnvironment } from "../common/member-options.ts";
 import type { Disk } from "./disk.ts";
 
 /** Reads and writes continue. Rejects with RequestError NoSpace on failure; no data is lost then. */
 export async function defragment(
   { backend, directory }: Disk,
-  { metrics, logger, clock }: Pick<MemberWorld, "metrics" | "logger" | "clock">,
+  { metrics, logger, clock }: Pick<MemberEnvironment, "metrics" | "logger" | "clock">,
 ): Promise<void> {
   const path = directory.snapDirectory;
   const { sizeBytes, sizeInUseBytes } = backend;

@@ -26,8 +26,8 @@ import type { Logger } from "@kvorum/telemetry";
 import type {
   Bootstrap,
   MemberDirectories,
+  MemberEnvironment,
   MemberSettings,
-  MemberWorld,
 } from "../common/member-options.ts";
 import { forceNewCluster, writeForcedLog } from "./force-new-cluster.ts";
 import { bridgeLostTail } from "./lost-tail.ts";
@@ -54,11 +54,11 @@ export interface Disk {
 export function openDisk(
   settings: MemberSettings,
   places: MemberDirectories,
-  world: MemberWorld,
+  environment: MemberEnvironment,
   bootstrap: Bootstrap | null,
   failed: (error: unknown) => void,
 ): Disk {
-  const { fileSystem, logger } = world;
+  const { fileSystem, logger } = environment;
   const directory = openDataDirectory({
     fileSystem,
     path: places.dataDir,
@@ -90,7 +90,10 @@ export function openDisk(
       ? reopenLog({ directory, fileSystem, snapshotFiles, bootstrap, logger })
       : createLog({ directory, fileSystem, bootstrap });
     open.push(opened.wal);
-    const backend = world.engine.open({ directory: directory.snapDirectory, onFailure: failed });
+    const backend = environment.engine.open({
+      directory: directory.snapDirectory,
+      onFailure: failed,
+    });
     open.push({
       close: () => {
         if (!isOpen) backend.giveUpBatch();
@@ -103,11 +106,13 @@ export function openDisk(
       minLeaseTtlSeconds: minLeaseTtlSeconds(settings),
       quotaBackendBytes: settings.quotaBackendBytes,
       maxLearners: settings.maxLearners,
-      hashSeed: world.hashSeed,
-      onV2Loading: world.onV2Loading,
+      hashSeed: environment.hashSeed,
+      onV2Loading: environment.onV2Loading,
       hasLeaseCheckpoints: settings.leaseCheckpoints ?? false,
       persistsLeaseCheckpoints: settings.leaseCheckpointsPersist ?? false,
-      ...(world.passwordHasher === undefined ? {} : { passwordHasher: world.passwordHasher }),
+      ...(environment.passwordHasher === undefined
+        ? {}
+        : { passwordHasher: environment.passwordHasher }),
       ...(settings.readSizes === undefined ? {} : { readSizes: settings.readSizes }),
       ...(settings.authTokenTtlMs === undefined ? {} : { tokenTtlMs: settings.authTokenTtlMs }),
     });

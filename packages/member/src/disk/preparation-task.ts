@@ -4,19 +4,22 @@ import { CorruptionError } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import type { DataDirectory, SnapshotFiles, SnapshotMarker } from "@kvorum/storage";
 import { decodeSnapshotTree, type SnapshotTree, type StoredConfState } from "@kvorum/store";
-import type { MemberSettings, MemberWorld } from "../common/member-options.ts";
+import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
 
 export type PreparationSettings = Pick<
   MemberSettings,
   "forceNewCluster" | "maxLearners" | "serverVersion"
 >;
-export type PreparationWorld = Pick<MemberWorld, "fileSystem" | "engine" | "timers" | "logger">;
+export type PreparationEnvironment = Pick<
+  MemberEnvironment,
+  "fileSystem" | "engine" | "timers" | "logger"
+>;
 
 export interface PreparationTask {
   readonly directory: DataDirectory;
   readonly snapshotFiles: SnapshotFiles;
   readonly settings: PreparationSettings;
-  readonly world: PreparationWorld;
+  readonly world: PreparationEnvironment;
 }
 
 /** Decodes a snapshot file's v2 tree. Returns null if it has no data or no members. */

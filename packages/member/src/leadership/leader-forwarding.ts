@@ -83,11 +83,11 @@ export class LeaderForwarding {
     for (const giveUp of this.#asked) giveUp();
   }
 
-  #answerOf<T>(answer: Promise<T>): Promise<T> {
+  #answerOf<T>(response: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       const giveUp = (): void => reject(new RequestError("NotPrimaryLessor"));
       this.#asked.add(giveUp);
-      answer.then(resolve, reject).finally(() => this.#asked.delete(giveUp));
+      response.then(resolve, reject).finally(() => this.#asked.delete(giveUp));
     });
   }
 

@@ -8,9 +8,9 @@ import type { Clock } from "@kvorum/base";
 import { PeerRequestError, type PeerRequests } from "@kvorum/peer";
 import type { Members } from "@kvorum/store";
 
-const ASK_TIMEOUT_MS = 500;
+const QUERY_TIMEOUT_MS = 500;
 /** How long to cache whether a peer is Go etcd; it may restart with a different binary. */
-const BELIEVED_MS = 5000;
+const PEER_KIND_TTL_MS = 5000;
 
 export interface GoMembersOptions {
   readonly id: bigint;
@@ -19,14 +19,14 @@ export interface GoMembersOptions {
   readonly clock: Clock;
 }
 
-interface Answer {
+interface PeerKindResult {
   readonly isGo: boolean;
   readonly untilMs: number;
 }
 
 export class GoMembers {
   readonly #options: GoMembersOptions;
-  readonly #answers = new Map<bigint, Answer>();
+  readonly #answers = new Map<bigint, PeerKindResult>();
   #asking: Promise<void> | null = null;
 
   constructor(options: GoMembersOptions) {
@@ -73,13 +73,13 @@ export class GoMembers {
       this.#unknown.map(async ({ id, peerUrls }) => {
         let isGo: boolean;
         try {
-          const versions = await requests.versions(peerUrls, { timeoutMs: ASK_TIMEOUT_MS });
+          const versions = await requests.versions(peerUrls, { timeoutMs: QUERY_TIMEOUT_MS });
           isGo = versions.isKvorum !== true;
         } catch (error) {
           if (!(error instanceof PeerRequestError)) throw error;
           isGo = this.#answers.get(id)?.isGo ?? false;
         }
-        this.#answers.set(id, { isGo, untilMs: clock.monotonicMs() + BELIEVED_MS });
+        this.#answers.set(id, { isGo, untilMs: clock.monotonicMs() + PEER_KIND_TTL_MS });
       }),
     );
   }

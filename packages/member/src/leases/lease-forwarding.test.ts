@@ -156,8 +156,8 @@ test("a leader says that a lease is unknown only when a quorum has confirmed it"
   state.exists = false;
   state.confirm = () => Promise.resolve(false);
   const codes = async (): Promise<unknown[]> => {
-    const asked = [leases.renewHere(ID), leases.timeToLiveHere({ id: ID, keys: false })];
-    const results = asked.map((promise) => watched<unknown>(promise));
+    const requested = [leases.renewHere(ID), leases.timeToLiveHere({ id: ID, keys: false })];
+    const results = requested.map((promise) => watched<unknown>(promise));
     await settled();
     return results.map(({ outcome }) => outcome);
   };
@@ -365,12 +365,12 @@ test("timeToLive() stops listing keys when nobody waits, or the member leads no 
 
 test("timeToLive() asks again where another member's keys are unreadable", async () => {
   const { leases, requests, time } = member();
-  const answers = [KEYS.subarray(0, 3), KEYS];
+  const responses = [KEYS.subarray(0, 3), KEYS];
   requests.answers.set(URL, {
-    timeToLive: () => new PeerLease({ ...lease, packedKeys: answers.shift()! }),
+    timeToLive: () => new PeerLease({ ...lease, packedKeys: responses.shift()! }),
   });
-  const asked = leases.timeToLive({ id: ID, keys: true }, WANTED);
+  const requested = leases.timeToLive({ id: ID, keys: true }, WANTED);
   await time.advanceSettled(50);
-  assert.deepEqual((await asked).packedKeys, KEYS);
+  assert.deepEqual((await requested).packedKeys, KEYS);
   assert.equal(requests.asked.length, 2);
 });

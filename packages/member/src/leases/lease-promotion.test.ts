@@ -5,7 +5,7 @@ import { FakeTime } from "@kvorum/base/testing";
 import { RequestError } from "@kvorum/proto";
 import { MemoryBackend } from "@kvorum/storage";
 import { Lessor } from "@kvorum/store";
-import { SlicedJobs } from "../upkeep/sliced-jobs.ts";
+import { SlicedJobs } from "../background/sliced-jobs.ts";
 import { promoteLessor } from "./lease-promotion.ts";
 
 function elected(leasesCount: number): {

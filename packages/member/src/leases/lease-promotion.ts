@@ -6,7 +6,7 @@
 import type { Clock } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Lessor } from "@kvorum/store";
-import type { SlicedJobs } from "../upkeep/sliced-jobs.ts";
+import type { SlicedJobs } from "../background/sliced-jobs.ts";
 
 export interface LeasePromotionPorts {
   readonly lessor: Pick<Lessor, "promoteInSteps">;

@@ -22,11 +22,11 @@ function make(options: { stepsOf?: ReadonlyMap<number, number>; appliedIndex?: n
   };
   const queue = new ApplyQueue({
     store: {
-      beginApplying: ({ index }, _context, isOver) => {
+      startApply: ({ index }, _context, isOver) => {
         begun = { index, stepsLeft: options.stepsOf?.get(index) ?? 1 };
         return step(isOver);
       },
-      goOnApplying: step,
+      resumeApply: step,
       setConfState: ({ voters }) => void log.push(`voters ${voters}`),
       watchHub: {
         hold: () => void log.push("hold"),

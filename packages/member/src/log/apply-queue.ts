@@ -1,7 +1,7 @@
 /**
  * Applies committed entries to the store in index order, each once, and passes each outcome to its waiter.
  *
- * Applying is time-sliced: remaining entries, and the rest of a long entry (`Store.beginApplying`), follow
+ * Applying is time-sliced: remaining entries, and the rest of a long entry (`Store.startApply`), follow
  * in later event-loop iterations. Reads in between see what has been applied so far. The first run applies
  * everything without yielding, because no client is served yet.
  */
@@ -26,7 +26,7 @@ export interface ApplyEvents {
 
 export interface ApplyQueueOptions {
   readonly node: Pick<RawNode, "step" | "applyConfChange">;
-  readonly store: Pick<Store, "beginApplying" | "goOnApplying" | "setConfState" | "watchHub">;
+  readonly store: Pick<Store, "startApply" | "resumeApply" | "setConfState" | "watchHub">;
   readonly proposals: Pick<PendingRequests, "take">;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -158,8 +158,8 @@ export class ApplyQueue {
     assert(entry.Index === this.#appliedIndex + 1, "committed entries are not consecutive");
     if (!this.#isEntryBegun) entryTimes?.applying(entry.Index, clock.monotonicMs());
     const outcome = this.#isEntryBegun
-      ? store.goOnApplying(this.#slice.isOver)
-      : store.beginApplying(
+      ? store.resumeApply(this.#slice.isOver)
+      : store.startApply(
           { index: entry.Index, term: entry.Term, type: entry.Type, data: entry.Data },
           { nowMs },
           this.#slice.isOver,

@@ -9,7 +9,7 @@
  *
  * While the disk is fast, the fsync runs on this thread, because a thread pool round trip costs
  * more than blocking. On a slow disk it runs in the pool, so that ticks and clients are still
- * served (sync-place.ts).
+ * served (sync-placement.ts).
  *
  * A snapshot from the leader arrives with its store already built (`takeSnapshot`) and is installed
  * in three steps: its record is appended to the log, the log is synced, and, once nothing is left
@@ -37,9 +37,9 @@ import { type ApplyEvents, ApplyQueue, type ApplyQueueOptions } from "./apply-qu
 import type { PendingRequests } from "./pending-requests.ts";
 import { RaftInbox } from "./raft-inbox.ts";
 import type { ReadIndexes } from "./read-indexes.ts";
-import { refusalOf, refusedIds } from "./refused-proposals.ts";
+import { refusalOf, refusedIds } from "./rejected-proposals.ts";
 import { StorageReports } from "./storage-reports.ts";
-import { SyncPlace } from "./sync-place.ts";
+import { SyncPlace } from "./sync-placement.ts";
 
 export interface EffectLoopEvents extends ApplyEvents {
   /** Raft's view of the leader changed. */
@@ -244,8 +244,8 @@ export class EffectLoop {
   /** Notifies a follower that this leader dropped its forwarded proposal because of overload. */
   refuse(proposal: raftpb.Message): void {
     if (this.#hasStopped || this.#node.role !== "leader" || this.#node.isRemovedLeader) return;
-    const refusal = refusalOf(proposal, this.#node);
-    if (refusal !== null) this.#events.send([refusal]);
+    const rejection = refusalOf(proposal, this.#node);
+    if (rejection !== null) this.#events.send([rejection]);
   }
 
   /** Reports that a message could not be delivered to member `id`. */

@@ -87,8 +87,8 @@ export class Proposer implements Proposing {
     { isUrgent = false }: { readonly isUrgent?: boolean } = {},
   ): boolean {
     const { ids, loop } = this.#options;
-    const refusal = this.#refusal();
-    if (refusal !== null && !(isUrgent && refusal.code === "TooManyRequests")) return false;
+    const rejection = this.#refusal();
+    if (rejection !== null && !(isUrgent && rejection.code === "TooManyRequests")) return false;
     return loop.proposeAsLeader(
       encoders.map((encode) => encode({ prefix: ids.prefix, low: ids.nextLow() })),
     );
@@ -119,10 +119,10 @@ export class Proposer implements Proposing {
     maxBytes = this.#options.maxRequestBytes,
   ): void {
     const { proposals, loop, metrics } = this.#options;
-    const refusal = this.#refusal();
-    if (refusal !== null) {
+    const rejection = this.#refusal();
+    if (rejection !== null) {
       metrics.proposalsFailed.increment();
-      waiter.failed(refusal);
+      waiter.failed(rejection);
       return;
     }
     if (data.length > maxBytes) {

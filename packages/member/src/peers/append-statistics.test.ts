@@ -9,11 +9,11 @@ test("AppendStatistics times answers, and no append that is not answered", () =>
   const time = new FakeTime();
   const statistics = new AppendStatistics(time);
   const append = { ...raftpb.createMessage(), type: MessageType.MsgApp, to: 2n };
-  const answer = { ...raftpb.createMessage(), type: MessageType.MsgAppResp, from: 2n };
+  const response = { ...raftpb.createMessage(), type: MessageType.MsgAppResp, from: 2n };
   for (let put = 0; put < 3; put++) {
     statistics.countSent([append]);
     time.advance(1);
-    statistics.countReceived([answer]);
+    statistics.countReceived([response]);
     // The commit index alone, and then nothing for a while.
     statistics.countSent([{ ...append, reject: true }]);
     time.advance(10_000);

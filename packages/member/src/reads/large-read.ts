@@ -9,8 +9,8 @@ import { RequestError } from "@kvorum/proto";
 import type { Backend } from "@kvorum/storage";
 import type { PinnedRead, ReadRequest, Store } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
+import type { SlicedJobs } from "../background/sliced-jobs.ts";
 import type { RecordReaders } from "../common/record-readers.ts";
-import type { SlicedJobs } from "../upkeep/sliced-jobs.ts";
 import type { ReadBudget, ReadTicket } from "./read-budget.ts";
 import { RecordQueue } from "./record-queue.ts";
 

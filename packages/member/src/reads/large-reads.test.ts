@@ -174,12 +174,12 @@ test("a read returns the old or the new contents of a replaced store, never a mi
     for (let i = 0; i < turns; i++) await nextIteration();
     await replaceStore(fixture, other.backend);
     assert.equal(await ended, null);
-    const answer = etcdserverpb.decodeRangeResponse(Buffer.concat(call.received));
-    const values = new Set(answer.kvs.map(({ value }) => Buffer.from(value).toString()));
+    const response = etcdserverpb.decodeRangeResponse(Buffer.concat(call.received));
+    const values = new Set(response.kvs.map(({ value }) => Buffer.from(value).toString()));
     assert.equal(values.size, 1, `after ${turns} turns: ${[...values].join(" and ")}`);
     const [value] = [...values];
-    assert.equal(answer.kvs.length, value === "old" ? 40 : 45);
-    assert.equal(answer.count, answer.kvs.length);
+    assert.equal(response.kvs.length, value === "old" ? 40 : 45);
+    assert.equal(response.count, response.kvs.length);
     seen.add(value!);
   }
   assert.deepEqual([...seen].sort(), ["new", "old"], "both cases came about");
@@ -226,18 +226,23 @@ function startTxn(
   checkAgain = (): void => {},
 ) {
   const request = etcdserverpb.decodeTxnRequest(etcdserverpb.encodeTxnRequest(fields));
-  const asked = {
+  const requested = {
     call,
     ends: [] as unknown[],
     revision: 0,
     currentResponse: () => Buffer.concat([HEADER, fixture.store.txnReadOnly(request).body]),
   };
   const header = (revision: number): Uint8Array => {
-    asked.revision = revision;
+    requested.revision = revision;
     return HEADER;
   };
-  fixture.reads.serve(request, { call, header, checkAgain, ended: (end) => asked.ends.push(end) });
-  return asked;
+  fixture.reads.serve(request, {
+    call,
+    header,
+    checkAgain,
+    ended: (end) => requested.ends.push(end),
+  });
+  return requested;
 }
 
 function randomTxn(random: SeededRandom, depth = 0): TxnFields {

@@ -13,7 +13,7 @@ import {
   snapshotMessage,
   snapshotSite,
   soonTimers,
-} from "./testing/snapshot-site.ts";
+} from "./testing/snapshot-fixture.ts";
 
 /** The database of a leader that has applied `index` puts. */
 async function leaderDatabase(index: number): Promise<Uint8Array> {

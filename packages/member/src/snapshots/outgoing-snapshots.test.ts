@@ -12,7 +12,7 @@ import {
   snapshotMessage,
   snapshotSite,
   soonTimers,
-} from "./testing/snapshot-site.ts";
+} from "./testing/snapshot-fixture.ts";
 
 function sender(options: Parameters<typeof snapshotSite>[0] = {}) {
   const site = snapshotSite(options);

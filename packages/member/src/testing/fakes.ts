@@ -13,7 +13,7 @@ import { etcdserverpb } from "@kvorum/proto";
 import { Logger } from "@kvorum/telemetry";
 
 /** What the member behind a URL answers; what is left out is refused. */
-export interface FakeAnswers {
+export interface FakeResponses {
   readonly members?: () => PeerMembership | Promise<PeerMembership>;
   readonly versions?: () => PeerVersions | Promise<PeerVersions>;
   readonly isDowngradeEnabled?: () => boolean | Promise<boolean>;
@@ -25,35 +25,37 @@ export interface FakeAnswers {
 
 export class FakePeerRequests implements PeerRequests {
   /** By URL. */
-  readonly answers = new Map<string, FakeAnswers>();
+  readonly answers = new Map<string, FakeResponses>();
   /** `operation url` of each question, in order; with the timeout where that matters. */
   readonly asked: string[] = [];
   readonly timeoutsMs: number[] = [];
 
   members(urls: readonly string[], limits: RequestLimits): Promise<PeerMembership> {
-    return this.#ask("members", urls, limits, (answers) => answers.members?.());
+    return this.#ask("members", urls, limits, (responses) => responses.members?.());
   }
   versions(urls: readonly string[], limits: RequestLimits): Promise<PeerVersions> {
-    return this.#ask("versions", urls, limits, (answers) => answers.versions?.());
+    return this.#ask("versions", urls, limits, (responses) => responses.versions?.());
   }
   isDowngradeEnabled(urls: readonly string[], limits: RequestLimits): Promise<boolean> {
-    return this.#ask("downgrade", urls, limits, (answers) => answers.isDowngradeEnabled?.());
+    return this.#ask("downgrade", urls, limits, (responses) => responses.isDowngradeEnabled?.());
   }
   promote(urls: readonly string[], id: bigint, limits: RequestLimits) {
-    return this.#ask("promote", urls, limits, (answers) => answers.promote?.(id));
+    return this.#ask("promote", urls, limits, (responses) => responses.promote?.(id));
   }
   hashKv(urls: readonly string[], revision: number, limits: RequestLimits): Promise<PeerHash> {
-    return this.#ask(`hashKv(${revision})`, urls, limits, (answers) => answers.hashKv?.(revision));
+    return this.#ask(`hashKv(${revision})`, urls, limits, (responses) =>
+      responses.hashKv?.(revision),
+    );
   }
   renewLease(urls: readonly string[], id: bigint, limits: RequestLimits): Promise<number> {
-    return this.#ask("renewLease", urls, limits, (answers) => answers.renewLease?.(id));
+    return this.#ask("renewLease", urls, limits, (responses) => responses.renewLease?.(id));
   }
   timeToLive(
     urls: readonly string[],
     request: { id: bigint; keys: boolean },
     limits: RequestLimits,
   ): Promise<PeerLease> {
-    return this.#ask("timeToLive", urls, limits, (answers) => answers.timeToLive?.(request));
+    return this.#ask("timeToLive", urls, limits, (responses) => responses.timeToLive?.(request));
   }
   status(urls: readonly string[], limits: RequestLimits): Promise<object> {
     return this.#ask<object>("status", urls, limits, () => undefined);
@@ -64,12 +66,12 @@ export class FakePeerRequests implements PeerRequests {
     operation: string,
     urls: readonly string[],
     { timeoutMs }: RequestLimits,
-    answer: (answers: FakeAnswers) => T | Promise<T> | undefined,
+    respond: (responses: FakeResponses) => T | Promise<T> | undefined,
   ): Promise<T> {
     for (const url of urls) {
       this.asked.push(`${operation} ${url}`);
       this.timeoutsMs.push(timeoutMs);
-      const value = answer(this.answers.get(url) ?? {});
+      const value = respond(this.answers.get(url) ?? {});
       if (value !== undefined) return value;
     }
     throw new PeerRequestError(`nobody answers at ${urls.join(",")}`);

@@ -16,7 +16,7 @@ export const CONF_STATE = { ...raftpb.createConfState(), voters: [1n, 2n, 3n] };
 export const EMPTY_OUTCOME: ApplyOutcome = {
   requestField: 0,
   requestId: 0n,
-  answer: null,
+  response: null,
   error: null,
   confChange: null,
   raiseNoSpace: false,
@@ -107,8 +107,8 @@ export function createLoopFixture() {
     log,
     wal: wal as unknown as Wal,
     store: {
-      beginApplying: () => EMPTY_OUTCOME,
-      goOnApplying: () => EMPTY_OUTCOME,
+      startApply: () => EMPTY_OUTCOME,
+      resumeApply: () => EMPTY_OUTCOME,
       setConfState: () => {},
       watchHub: { hold: () => {}, release: () => {} } as WatchHub,
     },

@@ -11,11 +11,11 @@ import { FakeTime } from "@kvorum/base/testing";
 import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { type Backend, type BuiltStore, LmdbBackend, MemoryBackend } from "@kvorum/storage";
 import { type ReadSizes, Store } from "@kvorum/store";
+import { SlicedJobs } from "../background/sliced-jobs.ts";
 import type { RecordReaders } from "../common/record-readers.ts";
 import { LargeReads } from "../reads/large-reads.ts";
 import { ReadBudget } from "../reads/read-budget.ts";
 import { ThreadReaders } from "../reads/thread-readers.ts";
-import { SlicedJobs } from "../upkeep/sliced-jobs.ts";
 import { recordLog } from "./fakes.ts";
 
 export const HEADER: Buffer = Buffer.from([0x0a, 0x02, 0x18, 0x07]);

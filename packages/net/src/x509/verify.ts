@@ -123,11 +123,13 @@ function validityError(certificate: Certificate, nowMs: number): CertificateErro
     return new CertificateError("x509: unhandled critical extension");
   }
   if (notBeforeMs <= nowMs && nowMs <= notAfterMs) return null;
-  const isEarly = nowMs < notBeforeMs;
-  const bound = isEarly ? `before ${formatTime(notBeforeMs)}` : `after ${formatTime(notAfterMs)}`;
+  const isTokenPending = nowMs < notBeforeMs;
+  const bound = isTokenPending
+    ? `before ${formatTime(notBeforeMs)}`
+    : `after ${formatTime(notAfterMs)}`;
   return new CertificateError(
     `x509: certificate has expired or is not yet valid: current time ${formatTime(nowMs)} is ${bound}`,
-    isEarly ? "CERT_NOT_YET_VALID" : "CERT_HAS_EXPIRED",
+    isTokenPending ? "CERT_NOT_YET_VALID" : "CERT_HAS_EXPIRED",
   );
 }
 

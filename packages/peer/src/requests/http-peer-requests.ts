@@ -8,7 +8,7 @@
 
 import type { Timers } from "@kvorum/base";
 import { bytesToUtf8, EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
-import type { AddressBook } from "@kvorum/names";
+import type { CachingResolver } from "@kvorum/names";
 import type { HttpResponse } from "@kvorum/net";
 import { DecodeError, etcdserverpb, leasepb, RequestError } from "@kvorum/proto";
 import {
@@ -21,7 +21,7 @@ import {
   type RequestLimits,
 } from "../requests-port.ts";
 import { APPLIES_V2, KVORUM_HEADER } from "./kvorum-header.ts";
-import { decodeLease } from "./lease-answer.ts";
+import { decodeLease } from "./lease-response.ts";
 import { MAX_STATUS_BYTES } from "./limits.ts";
 import { decodeMemberList } from "./member-list.ts";
 import { PeerConnections, type PeerRequest, type TlsForConnection } from "./peer-connections.ts";
@@ -44,7 +44,7 @@ export interface HttpPeerRequestsOptions {
   /** TLS options for https URLs; null uses the Node.js defaults. */
   readonly tls: TlsForConnection | null;
   /** Resolves host names. Defaults to the Node.js lookup. */
-  readonly names?: AddressBook;
+  readonly names?: CachingResolver;
 }
 
 const NO_VERDICTS: VerdictTable = [];
@@ -120,8 +120,8 @@ export class HttpPeerRequests implements PeerRequests {
   renewLease(urls: readonly string[], id: bigint, limits: RequestLimits): Promise<number> {
     const body = etcdserverpb.encodeLeaseKeepAliveRequest({ ID: id });
     const request = post("/leases", body);
-    return this.#ask(urls, request, limits, renewVerdicts, (answer) => {
-      const response = etcdserverpb.decodeLeaseKeepAliveResponse(answer.body);
+    return this.#ask(urls, request, limits, renewVerdicts, (reply) => {
+      const response = etcdserverpb.decodeLeaseKeepAliveResponse(reply.body);
       return response.ID === id ? response.TTL : null;
     });
   }
@@ -134,10 +134,16 @@ export class HttpPeerRequests implements PeerRequests {
     const body = leasepb.encodeLeaseInternalRequest({
       LeaseTimeToLiveRequest: { ID: request.id, keys: request.keys },
     });
-    return this.#ask(urls, post("/leases/internal", body), limits, timeToLiveVerdicts, (answer) => {
-      const lease = decodeLease(answer.body);
-      return lease?.id === request.id ? lease : null;
-    });
+    return this.#ask(
+      urls,
+      post("/leases/internal", body),
+      limits,
+      timeToLiveVerdicts,
+      (response) => {
+        const lease = decodeLease(response.body);
+        return lease?.id === request.id ? lease : null;
+      },
+    );
   }
 
   status(urls: readonly string[], limits: RequestLimits): Promise<object> {
@@ -168,7 +174,7 @@ export class HttpPeerRequests implements PeerRequests {
     request: PeerRequest,
     { timeoutMs }: RequestLimits,
     verdicts: VerdictTable,
-    read: (answer: HttpResponse) => T | null,
+    read: (response: HttpResponse) => T | null,
   ): Promise<T> {
     const what = `${request.method} ${request.path}`;
     if (this.#isClosed) throw new PeerRequestError(`${what}: the connections were closed`);
@@ -180,8 +186,8 @@ export class HttpPeerRequests implements PeerRequests {
       for (const url of urls) {
         if (end.signal.aborted) break;
         try {
-          const answer = await this.#connections.send(url, request, end.signal);
-          return readAnswer(answer, `${request.method} ${url}${request.path}`, verdicts, read);
+          const response = await this.#connections.send(url, request, end.signal);
+          return readResponse(response, `${request.method} ${url}${request.path}`, verdicts, read);
         } catch (error) {
           if (!(error instanceof PeerRequestError)) throw error;
           failure = error;
@@ -209,13 +215,13 @@ const SHOWN_CHARS = 200;
 /**
  * @throws RequestError for a definitive error, PeerRequestError for any other unusable response.
  */
-function readAnswer<T>(
-  answer: HttpResponse,
+function readResponse<T>(
+  response: HttpResponse,
   what: string,
   verdicts: VerdictTable,
-  read: (answer: HttpResponse) => T | null,
+  read: (response: HttpResponse) => T | null,
 ): T {
-  const { status, body } = answer;
+  const { status, body } = response;
   if (status !== 200) {
     const text = bytesToUtf8(body.subarray(0, SHOWN_CHARS));
     const verdict = errorOf(verdicts, { status, text });
@@ -224,7 +230,7 @@ function readAnswer<T>(
   }
   let value: T | null;
   try {
-    value = read(answer);
+    value = read(response);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
     throw new PeerRequestError(`${what}: unreadable answer: ${error.message}`, status);

@@ -10,7 +10,7 @@ export const MAX_HASH_REQUEST_BYTES = 4096;
  * Maximum response body size in bytes. The largest responses list a lease's keys. Exceeding the
  * limit fails the request, so that a peer cannot exhaust this member's memory.
  */
-export const MAX_ANSWER_BYTES: number = 64 * 1024 * 1024;
+export const MAX_RESPONSE_BYTES: number = 64 * 1024 * 1024;
 
 /** Maximum connections per address. Additional concurrent requests wait for a free connection. */
 export const MAX_CONNECTIONS_PER_ADDRESS = 16;

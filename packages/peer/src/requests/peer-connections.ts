@@ -4,13 +4,13 @@
  * only idempotent requests use the pool.
  */
 
-import type { AddressBook } from "@kvorum/names";
+import type { CachingResolver } from "@kvorum/names";
 import { HttpClient, type HttpResponse, type TlsSettings } from "@kvorum/net";
 import { PeerRequestError } from "../requests-port.ts";
 import {
-  MAX_ANSWER_BYTES,
   MAX_CONNECTIONS_PER_ADDRESS,
   MAX_IDLE_CONNECTIONS_PER_ADDRESS,
+  MAX_RESPONSE_BYTES,
 } from "./limits.ts";
 
 /** Called for each new connection, so that renewed files are used. May throw. */
@@ -31,7 +31,7 @@ export class PeerConnections {
   readonly #client: HttpClient;
 
   /** @param names - null: use Node's resolver */
-  constructor(tls: TlsForConnection | null, names: AddressBook | null) {
+  constructor(tls: TlsForConnection | null, names: CachingResolver | null) {
     const pool = {
       maxSockets: MAX_CONNECTIONS_PER_ADDRESS,
       maxFreeSockets: MAX_IDLE_CONNECTIONS_PER_ADDRESS,
@@ -42,7 +42,7 @@ export class PeerConnections {
   /** Rejects with PeerRequestError, which includes the signal's reason if that was the cause. */
   async send(url: string, request: PeerRequest, signal: AbortSignal): Promise<HttpResponse> {
     try {
-      return await this.#client.send(url, { maxBodyBytes: MAX_ANSWER_BYTES, ...request, signal });
+      return await this.#client.send(url, { maxBodyBytes: MAX_RESPONSE_BYTES, ...request, signal });
     } catch (error) {
       const cause: unknown = signal.aborted ? signal.reason : error;
       const reason = cause instanceof Error ? cause.message : String(cause);

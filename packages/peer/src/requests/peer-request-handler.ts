@@ -18,7 +18,7 @@ import type { PeerServices } from "../requests-port.ts";
 import { readBoundedBody } from "./bounded-body.ts";
 import { goJsonString, parseUint64 } from "./exact-json.ts";
 import { APPLIES_V2, KVORUM_HEADER } from "./kvorum-header.ts";
-import { encodeLeaseHead } from "./lease-answer.ts";
+import { encodeLeaseHead } from "./lease-response.ts";
 import { MAX_HASH_REQUEST_BYTES, MAX_LEASE_REQUEST_BYTES } from "./limits.ts";
 import { encodeMemberList } from "./member-list.ts";
 import {
@@ -121,7 +121,7 @@ export class PeerRequestHandler {
     const { response } = exchange;
     this.#nameCluster(response);
     this.#settle(exchange, this.#options.services.isDowngradeEnabled(), {
-      answer: (isEnabled) => respond(response, 200, "text/plain", String(isEnabled)),
+      respond: (isEnabled) => respond(response, 200, "text/plain", String(isEnabled)),
       refuse: (error) => refuse(response, 500, `failed linearized read: ${error.message}`),
     });
   }
@@ -136,7 +136,7 @@ export class PeerRequestHandler {
     }
     const token = request.headers.authorization ?? "";
     this.#settle(exchange, this.#options.services.promote(id, token), {
-      answer: (members) => respond(response, 200, "application/json", encodeMemberList(members)),
+      respond: (members) => respond(response, 200, "application/json", encodeMemberList(members)),
       refuse: (error) => {
         const verdict = verdictOf(promoteVerdicts, error);
         if (verdict !== undefined) refuse(response, verdict.status, verdict.text);
@@ -148,8 +148,8 @@ export class PeerRequestHandler {
   #hashKv(exchange: Exchange): void {
     const { request, response } = exchange;
     this.#nameCluster(response);
-    const asked = request.headers["x-etcd-cluster-id"];
-    if (asked !== undefined && asked !== this.#clusterIdText) {
+    const requested = request.headers["x-etcd-cluster-id"];
+    if (requested !== undefined && requested !== this.#clusterIdText) {
       refuse(response, 412, "cluster ID mismatch");
       return;
     }
@@ -162,7 +162,7 @@ export class PeerRequestHandler {
       const caller = new AbortController();
       response.once("close", () => caller.abort());
       this.#settle(exchange, this.#options.services.hashKv(revision, caller.signal), {
-        answer: (hash) => {
+        respond: (hash) => {
           const fields = [
             `"header":${hash.revision === 0 ? "{}" : `{"revision":${hash.revision}}`}`,
           ];
@@ -185,7 +185,7 @@ export class PeerRequestHandler {
         return;
       }
       this.#settle(exchange, this.#options.services.renewLease(id), {
-        answer: (ttl) =>
+        respond: (ttl) =>
           respond(
             response,
             200,
@@ -200,14 +200,16 @@ export class PeerRequestHandler {
   #timeToLive(exchange: Exchange): void {
     const { response } = exchange;
     this.#withBody(exchange, MAX_LEASE_REQUEST_BYTES, (body) => {
-      const asked = decoded(() => leasepb.decodeLeaseInternalRequest(body).LeaseTimeToLiveRequest);
-      if (asked === null) {
+      const requested = decoded(
+        () => leasepb.decodeLeaseInternalRequest(body).LeaseTimeToLiveRequest,
+      );
+      if (requested === null) {
         refuse(response, 400, "error unmarshalling request");
         return;
       }
-      const { ID: id, keys } = asked;
+      const { ID: id, keys } = requested;
       this.#settle(exchange, this.#options.services.timeToLive({ id, keys }), {
-        answer: (lease) => {
+        respond: (lease) => {
           const head = encodeLeaseHead(lease);
           response.writeHead(200, {
             "Content-Type": "application/protobuf",
@@ -248,10 +250,10 @@ export class PeerRequestHandler {
   #settle<T>(
     { request, response }: Exchange,
     outcome: Promise<T>,
-    ways: { answer: (value: T) => void; refuse: (error: RequestError) => void },
+    ways: { respond: (value: T) => void; refuse: (error: RequestError) => void },
   ): void {
     outcome
-      .then(ways.answer, (error: unknown) => {
+      .then(ways.respond, (error: unknown) => {
         if (error instanceof RequestError) ways.refuse(error);
         else throw error;
       })

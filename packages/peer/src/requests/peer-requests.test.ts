@@ -119,12 +119,12 @@ test("versions() tells what is undecided or not said from what is", async (t) =>
 });
 
 test("isDowngradeEnabled() gives either answer, and rejects a page of a release without it", async (t) => {
-  let answer: () => Promise<boolean> = async () => true;
-  const { requests, urls, loopback } = await start(t, { isDowngradeEnabled: () => answer() });
+  let respond: () => Promise<boolean> = async () => true;
+  const { requests, urls, loopback } = await start(t, { isDowngradeEnabled: () => respond() });
   assert.equal(await requests.isDowngradeEnabled(urls, LIMITS), true);
-  answer = async () => false;
+  respond = async () => false;
   assert.equal(await requests.isDowngradeEnabled(urls, LIMITS), false);
-  answer = () => Promise.reject(new RequestError("Timeout"));
+  respond = () => Promise.reject(new RequestError("Timeout"));
   const raw = await rawRequest(loopback.port, { method: "GET", path: "/downgrade/enabled" });
   assert.equal(raw.status, 500);
   assert.equal(raw.text, "failed linearized read: etcdserver: request timed out\n");
@@ -138,17 +138,17 @@ test("isDowngradeEnabled() gives either answer, and rejects a page of a release 
 });
 
 test("promote() carries the id in decimal, the token, and each verdict back", async (t) => {
-  const asked: (readonly [bigint, string])[] = [];
-  let answer: () => Promise<readonly etcdserverpb.Member[]> = async () => memberList;
+  const requested: (readonly [bigint, string])[] = [];
+  let respond: () => Promise<readonly etcdserverpb.Member[]> = async () => memberList;
   const { requests, urls, loopback } = await start(t, {
     promote: (id, token) => {
-      asked.push([id, token]);
-      return answer();
+      requested.push([id, token]);
+      return respond();
     },
   });
   assert.equal((await requests.promote(urls, BIG_ID, LIMITS)).length, 2);
   await requests.promote(urls, BIG_ID, { ...LIMITS, token: "abc.7" });
-  assert.deepEqual(asked, [
+  assert.deepEqual(requested, [
     [BIG_ID, ""],
     [BIG_ID, "abc.7"],
   ]);
@@ -163,12 +163,12 @@ test("promote() carries the id in decimal, the token, and each verdict back", as
   ] as const;
   const path = `/members/promote/${BIG_ID}`;
   for (const [code, status, text] of verdicts) {
-    answer = () => Promise.reject(new RequestError(code));
+    respond = () => Promise.reject(new RequestError(code));
     const raw = await rawRequest(loopback.port, { method: "POST", path });
     assert.deepEqual([raw.status, raw.text], [status, text]);
     await assert.rejects(requests.promote(urls, BIG_ID, LIMITS), rejectsWith(code));
   }
-  answer = () => Promise.reject(new RequestError("NotEnoughStarted"));
+  respond = () => Promise.reject(new RequestError("NotEnoughStarted"));
   const raw = await rawRequest(loopback.port, { method: "POST", path });
   assert.deepEqual([raw.status, raw.text], [500, '{"message":"Internal Server Error"}']);
   await assert.rejects(requests.promote(urls, 1n, LIMITS), PeerRequestError);
@@ -193,13 +193,13 @@ test("promote() takes 408 for a timeout and never asks twice", async (t) => {
 });
 
 test("hashKv() sends a body with a GET and reads the verdicts by their texts", async (t) => {
-  let answer: PeerServices["hashKv"] = async (revision) => ({
+  let respond: PeerServices["hashKv"] = async (revision) => ({
     hash: 581434951,
     revision: 7,
     compactRevision: -1,
     hashRevision: revision,
   });
-  const { requests, urls, loopback } = await start(t, { hashKv: (revision) => answer(revision) });
+  const { requests, urls, loopback } = await start(t, { hashKv: (revision) => respond(revision) });
   assert.deepEqual(await requests.hashKv(urls, 5, LIMITS), {
     hash: 581434951,
     revision: 7,
@@ -220,7 +220,7 @@ test("hashKv() sends a body with a GET and reads the verdicts by their texts", a
     assert.deepEqual([refused.status, refused.text], [400, "error unmarshalling request\n"], body);
   }
   for (const code of ["Compacted", "FutureRev"] as const) {
-    answer = () => Promise.reject(new RequestError(code));
+    respond = () => Promise.reject(new RequestError(code));
     await assert.rejects(requests.hashKv(urls, 5, LIMITS), rejectsWith(code));
   }
   assert.equal((await get("{}")).text, "mvcc: required revision is a future revision\n");
@@ -414,10 +414,10 @@ test("a silent member is given up at the timeout, which covers all URLs", async 
     arrived();
   });
   const requests = client(t, timers);
-  const asked = requests.versions([silent.url, silent.url], LIMITS);
+  const requested = requests.versions([silent.url, silent.url], LIMITS);
   await arrival;
   timers.advance(LIMITS.timeoutMs);
-  await assert.rejects(asked, /GET .*\/version: no answer in time/);
+  await assert.rejects(requested, /GET .*\/version: no answer in time/);
   assert.equal(count, 1);
   assert.equal(timers.waitingCount, 0);
 });
@@ -429,10 +429,10 @@ test("close() cuts what is on its way and refuses what comes after", async (t) =
   });
   await using silent = await serve(() => arrived());
   const requests = client(t);
-  const asked = requests.versions([silent.url], LIMITS);
+  const requested = requests.versions([silent.url], LIMITS);
   await arrival;
   requests.close();
-  await assert.rejects(asked, /the connections were closed/);
+  await assert.rejects(requested, /the connections were closed/);
   await assert.rejects(requests.versions([silent.url], LIMITS), /the connections were closed/);
 });
 

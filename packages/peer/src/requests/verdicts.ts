@@ -83,11 +83,11 @@ export function verdictOf(table: VerdictTable, error: RequestError): Verdict | u
 /** Returns the error that a response represents, or null if it is not in the table. */
 export function errorOf(
   table: VerdictTable,
-  answer: { readonly status: number; readonly text: string },
+  response: { readonly status: number; readonly text: string },
 ): RequestError | null {
-  const text = answer.text.endsWith("\n") ? answer.text.slice(0, -1) : answer.text;
+  const text = response.text.endsWith("\n") ? response.text.slice(0, -1) : response.text;
   const found = table.find(
-    (verdict) => verdict.status === answer.status && (verdict.byStatus || verdict.text === text),
+    (verdict) => verdict.status === response.status && (verdict.byStatus || verdict.text === text),
   );
   return found === undefined ? null : new RequestError(found.code);
 }

@@ -6,7 +6,7 @@ import { raftpb } from "@kvorum/proto";
 export async function example(
   one: HttpTransportOptions,
   other: HttpTransportOptions,
-  heard: Promise<void>,
+  received: Promise<void>,
 ): Promise<void> {
   const [candidate, voter] = [new HttpTransport(one), new HttpTransport(other)];
   const server = createServer((request, response) => {
@@ -18,7 +18,7 @@ export async function example(
   candidate.addPeer(other.localId, [`http://127.0.0.1:${port}`]);
   const vote = { type: raftpb.MessageType.MsgVote, from: one.localId, to: other.localId };
   candidate.send([{ ...raftpb.createMessage(), ...vote }]); // Once for each turn.
-  await heard;
+  await received;
   await Promise.all([candidate.stop(), voter.stop()]); // Before the server is closed.
   server.close();
 }

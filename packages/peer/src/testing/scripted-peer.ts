@@ -80,7 +80,7 @@ export class ScriptedPeer {
         if (bytes.length < bodyEnd) return;
         const body = bytes.subarray(headEnd + 4, bodyEnd);
         bytes = bytes.subarray(bodyEnd);
-        this.#answer({
+        this.#respond({
           line: lines[0]!.replace(" HTTP/1.1", ""),
           headers,
           body,
@@ -95,10 +95,10 @@ export class ScriptedPeer {
     });
   }
 
-  #answer(request: ScriptedRequest): void {
+  #respond(request: ScriptedRequest): void {
     this.requests.push(request);
-    const answer = this.#script(request);
-    if (answer !== null) request.socket.write(answer);
+    const response = this.#script(request);
+    if (response !== null) request.socket.write(response);
     this.#notes.changed();
   }
 }
@@ -106,7 +106,7 @@ export class ScriptedPeer {
 export const NO_CONTENT = "HTTP/1.1 204 No Content\r\n\r\n";
 
 /** An answer with this text. */
-export function plainAnswer(status: number, text: string): string {
+export function plainResponse(status: number, text: string): string {
   return `HTTP/1.1 ${status} Status\r\nContent-Length: ${text.length + 1}\r\n\r\n${text}\n`;
 }
 

@@ -119,46 +119,46 @@ export class AppendDecoder implements FrameDecoder {
         this.#begin(type);
         continue;
       }
-      const piece = cursor.take(this.#pieceBytes);
-      if (piece === null) return;
+      const part = cursor.take(this.#pieceBytes);
+      if (part === null) return;
       switch (this.#awaited) {
         case "entriesCount":
-          this.#entriesMissing = uint64Of(piece);
+          this.#entriesMissing = uint64Of(part);
           this.#entries = [];
           this.#entriesBytes = 0;
           this.#awaitEntry();
           break;
         case "entrySize": {
-          const size = uint64Of(piece);
+          const size = uint64Of(part);
           this.#entriesBytes += size + ENTRY_OVERHEAD_BYTES;
           this.#checkSize(this.#entriesBytes);
           this.#await("entry", size);
           break;
         }
         case "entry":
-          this.#entries.push(readEntry(piece));
+          this.#entries.push(readEntry(part));
           this.#entriesMissing--;
           this.#awaitEntry();
           break;
         case "commit":
-          messages.push(this.#rebuilt(uint64Of(piece)));
+          messages.push(this.#rebuilt(uint64Of(part)));
           this.#await("type", 1);
           break;
         case "commitAlone": {
-          const message = this.#rebuilt(uint64Of(piece));
+          const message = this.#rebuilt(uint64Of(part));
           message.reject = true;
           messages.push(message);
           this.#await("type", 1);
           break;
         }
         case "messageSize": {
-          const size = uint64Of(piece);
+          const size = uint64Of(part);
           this.#checkSize(size);
           this.#await("message", size);
           break;
         }
         case "message":
-          messages.push(this.#taken(readMessage(piece)));
+          messages.push(this.#taken(readMessage(part)));
           this.#await("type", 1);
           break;
       }

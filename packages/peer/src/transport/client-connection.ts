@@ -9,12 +9,12 @@
 import { connect as connectTcp, type Socket } from "node:net";
 import type { TimerHandle } from "@kvorum/base";
 import { connectTls } from "@kvorum/net";
-import { AnswerReader, type AnswerSink } from "./http-answer.ts";
+import { ResponseReader, type ResponseSink } from "./http-response.ts";
 import { chunksTo } from "./socket-io.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { PeerUrl } from "./url-rotation.ts";
 
-export interface ConnectionOwner extends AnswerSink {
+export interface ConnectionOwner extends ResponseSink {
   opened(): void;
   /** Called after a whole socket chunk has been delivered. */
   chunkRead(): void;
@@ -27,7 +27,7 @@ export class ClientConnection {
   lastReadMs: number;
   readonly #context: TransportContext;
   readonly #owner: ConnectionOwner;
-  readonly #reader: AnswerReader;
+  readonly #reader: ResponseReader;
   #socket: Socket | null = null;
   #dialTimer: TimerHandle | null = null;
   #isOpened = false;
@@ -38,7 +38,7 @@ export class ClientConnection {
     this.#context = context;
     this.url = url;
     this.#owner = owner;
-    this.#reader = new AnswerReader(owner, context.limits.answerBytes);
+    this.#reader = new ResponseReader(owner, context.limits.responseBytes);
     this.lastReadMs = context.clock.monotonicMs();
     let socket: Socket;
     try {

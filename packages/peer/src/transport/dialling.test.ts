@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeTime } from "@kvorum/base/testing";
 import {
-  plainAnswer,
+  plainResponse,
   type Script,
   ScriptedPeer,
   startMember,
@@ -19,8 +19,8 @@ const APPEND_STREAM = "GET /raft/stream/msgapp/a1";
 const PROBE = "GET /raft/probing";
 
 /** Streams with this answer, probes with a healthy one. */
-function streamsWith(answer: string | null): Script {
-  return ({ line }) => (line.includes("/stream/") ? answer : plainAnswer(200, '{"OK":true}'));
+function streamsWith(response: string | null): Script {
+  return ({ line }) => (line.includes("/stream/") ? response : plainResponse(200, '{"OK":true}'));
 }
 
 test("StreamDialer asks for both streams with all headers", async (t) => {
@@ -48,7 +48,7 @@ test("StreamDialer tries a refused stream again after 100 ms, and never sooner",
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const peer = await ScriptedPeer.listen(
     t,
-    streamsWith(plainAnswer(404, "error sender not found")),
+    streamsWith(plainResponse(404, "error sender not found")),
     a,
   );
   a.transport.addPeer(B, [peer.url]);
@@ -66,19 +66,19 @@ test("StreamDialer tries a refused stream again after 100 ms, and never sooner",
 
 test("StreamDialer says why a peer refuses, and when the peer is too old", async (t) => {
   const cases: readonly (readonly [string, string])[] = [
-    [plainAnswer(412, "cluster ID mismatch"), "due to cluster ID mismatch"],
-    [plainAnswer(412, "incompatible version"), "due to server version incompatibility"],
-    [plainAnswer(412, "to field mismatch"), "to field mismatch"],
-    [plainAnswer(503, "not now"), "not now"],
+    [plainResponse(412, "cluster ID mismatch"), "due to cluster ID mismatch"],
+    [plainResponse(412, "incompatible version"), "due to server version incompatibility"],
+    [plainResponse(412, "to field mismatch"), "to field mismatch"],
+    [plainResponse(503, "not now"), "not now"],
     ["HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n", "server version unknown"],
     [
       "HTTP/1.1 200 OK\r\nX-Server-Version: 2.0.3\r\nTransfer-Encoding: chunked\r\n\r\n",
       "server version 2.0.3",
     ],
   ];
-  for (const [answer, reason] of cases) {
+  for (const [response, reason] of cases) {
     const a = await startMember(t, { id: A });
-    const peer = await ScriptedPeer.listen(t, streamsWith(answer), a);
+    const peer = await ScriptedPeer.listen(t, streamsWith(response), a);
     a.transport.addPeer(B, [peer.url]);
     await a.until(reason, () =>
       a.logger.lines.some((line) => line.startsWith("warn") && line.includes(reason)),
@@ -155,7 +155,7 @@ test("Prober asks over two connections every four seconds, and reports the way t
     ({ line }) => {
       if (line !== PROBE) return null;
       const now = new Date(time.wallMs() - driftMs).toISOString().replace("Z", "267536Z");
-      return plainAnswer(200, `{"OK":true,"Now":"${now}"}`);
+      return plainResponse(200, `{"OK":true,"Now":"${now}"}`);
     },
     a,
   );
@@ -184,15 +184,15 @@ test("Prober asks over two connections every four seconds, and reports the way t
 test("Prober says every five seconds that a peer is not well", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
-  const answers = [
-    plainAnswer(500, "no"),
-    plainAnswer(200, "[]"),
-    plainAnswer(200, '{"OK":false}'),
+  const responses = [
+    plainResponse(500, "no"),
+    plainResponse(200, "[]"),
+    plainResponse(200, '{"OK":false}'),
   ];
   let probes = 0;
   const peer = await ScriptedPeer.listen(
     t,
-    ({ line }) => (line === PROBE ? answers[probes++ % 3]! : null),
+    ({ line }) => (line === PROBE ? responses[probes++ % 3]! : null),
     a,
   );
   a.transport.addPeer(B, [peer.url]);

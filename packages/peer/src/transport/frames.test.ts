@@ -184,8 +184,8 @@ test("a commit index alone travels in nine bytes, to those who read that", () =>
   assert.deepEqual([...encodeAll(alone, [commit])], [3, 0, 0, 0, 0, 0, 0, 0, 9]);
 
   const toGo = encodeAll(new AppendEncoder(false), [first, commit, next]);
-  const answered = { ...commit, reject: false };
-  assert.deepEqual(plain(decodeAll(appendDecoder(), toGo)), [first, answered, next]);
+  const responded = { ...commit, reject: false };
+  assert.deepEqual(plain(decodeAll(appendDecoder(), toGo)), [first, responded, next]);
 });
 
 test("AppendDecoder counts link heartbeats, which change nothing", () => {

@@ -166,7 +166,7 @@ class Follower {
       this.#base = { index, term };
       this.#entries = [];
       this.values.length = 0;
-      this.#answer(message, { type: MsgAppResp, index });
+      this.#respond(message, { type: MsgAppResp, index });
     };
   }
 
@@ -183,18 +183,18 @@ class Follower {
     this.#term = Math.max(this.#term, message.term);
     if (message.type === MsgHeartbeat) {
       this.heartbeats++;
-      this.#answer(message, { type: MsgHeartbeatResp, context: message.context });
+      this.#respond(message, { type: MsgHeartbeatResp, context: message.context });
     } else if (message.type === MsgApp) this.#append(message);
   }
 
   #append(message: raftpb.Message): void {
     if (message.index < this.#base.index) {
-      this.#answer(message, { type: MsgAppResp, index: this.#base.index });
+      this.#respond(message, { type: MsgAppResp, index: this.#base.index });
       return;
     }
     if (this.#termAt(message.index) !== message.logTerm) {
       const rejectHint = Math.min(message.index, this.lastIndex);
-      this.#answer(message, {
+      this.#respond(message, {
         type: MsgAppResp,
         index: message.index,
         reject: true,
@@ -209,12 +209,12 @@ class Follower {
       this.#entries.push(entry);
       this.values.push(Buffer.from(entry.Data ?? []).toString("latin1"));
     }
-    this.#answer(message, { type: MsgAppResp, index: this.lastIndex });
+    this.#respond(message, { type: MsgAppResp, index: this.lastIndex });
   }
 
-  #answer(message: raftpb.Message, fields: Partial<raftpb.Message>): void {
-    const answer = { from: this.member.id, to: message.from, term: this.#term, ...fields };
-    this.member.transport.send([raftMessage(answer)]);
+  #respond(message: raftpb.Message, fields: Partial<raftpb.Message>): void {
+    const response = { from: this.member.id, to: message.from, term: this.#term, ...fields };
+    this.member.transport.send([raftMessage(response)]);
   }
 }
 

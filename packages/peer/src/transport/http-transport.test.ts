@@ -409,7 +409,7 @@ class StreamPeer {
       sockets.add(socket);
       socket.on("error", () => {});
       socket.on("close", () => sockets.delete(socket));
-      socket.once("data", (head) => peer!.#answer(socket, head.toString("latin1")));
+      socket.once("data", (head) => peer!.#respond(socket, head.toString("latin1")));
     });
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     peer = new StreamPeer((server.address() as { port: number }).port, sockets);
@@ -442,7 +442,7 @@ class StreamPeer {
     return socket;
   }
 
-  #answer(socket: Socket, head: string): void {
+  #respond(socket: Socket, head: string): void {
     const kind = /^GET \/raft\/stream\/(message|msgapp)\/[0-9a-f]+ HTTP\/1.1\r\n/.exec(head)?.[1];
     if (kind === undefined) {
       socket.end("HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n");

@@ -6,7 +6,7 @@ import { FakeTime } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import {
   NO_CONTENT,
-  plainAnswer,
+  plainResponse,
   ScriptedPeer,
   startMember,
   turn,
@@ -67,9 +67,9 @@ test("Pipeline has four POSTs under way, and the queue behind them", async (t) =
   assert.equal(peer.requests.length, 4);
   assert.deepEqual(a.receiver.unreachable, [B]);
   assert.equal(a.observer.total("send failures b2"), 3);
-  for (let answered = 0; answered < 4 + 64; answered++) {
-    await a.until("the next is there", () => open.length > answered);
-    open[answered]!();
+  for (let responded = 0; responded < 4 + 64; responded++) {
+    await a.until("the next is there", () => open.length > responded);
+    open[responded]!();
   }
   await a.until("all have come", () => peer.requests.length === 4 + 64);
   assert.ok(peer.connectionsCount <= 4);
@@ -140,15 +140,15 @@ test("Pipeline never repeats a proposal, which may have been taken", async (t) =
 test("Pipeline reports what is refused or not answered, and goes on", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
-  const answers: (string | null)[] = [
-    plainAnswer(412, "cluster ID mismatch"),
-    plainAnswer(412, "incompatible version"),
-    plainAnswer(500, "error processing raft message"),
+  const responses: (string | null)[] = [
+    plainResponse(412, "cluster ID mismatch"),
+    plainResponse(412, "incompatible version"),
+    plainResponse(500, "error processing raft message"),
     "garbage\r\n\r\n",
     null,
     NO_CONTENT,
   ];
-  const peer = await ScriptedPeer.listen(t, () => answers[peer.requests.length - 1]!, a);
+  const peer = await ScriptedPeer.listen(t, () => responses[peer.requests.length - 1]!, a);
   a.transport.addRemote(B, [peer.url]);
   for (let failures = 1; failures <= 5; failures++) {
     a.transport.send([vote(failures)]);
@@ -171,7 +171,7 @@ test("Pipeline reports what is refused or not answered, and goes on", async (t) 
 
 test("Pipeline tells the member that it was removed when a POST gets 403", async (t) => {
   const a = await startMember(t, { id: A });
-  const peer = await ScriptedPeer.listen(t, () => plainAnswer(403, "{}"), a);
+  const peer = await ScriptedPeer.listen(t, () => plainResponse(403, "{}"), a);
   a.transport.addRemote(B, [peer.url]);
   a.transport.send([vote(1)]);
   await a.until("it knows", () => a.receiver.removals === 1);
@@ -183,8 +183,8 @@ test("a peer is active after a POST that succeeded, inactive after one that fail
   const peer = await ScriptedPeer.listen(
     t,
     ({ line }) => {
-      if (line !== POST) return plainAnswer(404, "error sender not found");
-      return status === 204 ? NO_CONTENT : plainAnswer(status, "no");
+      if (line !== POST) return plainResponse(404, "error sender not found");
+      return status === 204 ? NO_CONTENT : plainResponse(status, "no");
     },
     a,
   );

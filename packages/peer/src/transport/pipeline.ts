@@ -8,7 +8,7 @@ import { CLUSTER_ID_MISMATCH, INCOMPATIBLE_VERSION, idText } from "./identity.ts
 import { writeMessage } from "./message-codec.ts";
 import { OutputBuffer } from "./output-buffer.ts";
 import type { PeerStatus } from "./peer-status.ts";
-import { type PeerAnswer, RequestConnection, type RequestFailure } from "./request-connection.ts";
+import { type PeerResponse, RequestConnection, type RequestFailure } from "./request-connection.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { UrlRotation } from "./url-rotation.ts";
 
@@ -95,7 +95,7 @@ export class Pipeline {
       `POST /raft HTTP/1.1\r\n${this.#context.requestHeaders}` +
       `Content-Type: application/protobuf\r\nContent-Length: ${post.body.length}\r\n`;
     const { postTimeoutMs } = this.#context.limits;
-    connection.send({ head, body: post.body }, postTimeoutMs, (answer, failure) => {
+    connection.send({ head, body: post.body }, postTimeoutMs, (response, failure) => {
       if (this.#isStopped) return;
       if (!connection.isUsable) this.#connections.delete(connection);
       if (failure?.wasStale === true && post.mayRepeat && !post.isRepeated) {
@@ -104,7 +104,7 @@ export class Pipeline {
         return;
       }
       if (failure !== null) this.#urls.failed(connection.url);
-      this.#ended(answer, failure, post);
+      this.#ended(response, failure, post);
     });
   }
 
@@ -125,37 +125,41 @@ export class Pipeline {
     return connection;
   }
 
-  #ended(answer: PeerAnswer | null, failure: RequestFailure | null, post: Post): void {
+  #ended(response: PeerResponse | null, failure: RequestFailure | null, post: Post): void {
     this.#inFlight--;
-    if (answer?.status === 204) {
+    if (response?.status === 204) {
       this.#status?.activate();
       this.#context.observer.sentBytes(this.#peerId, post.body.length);
     } else {
-      const reason = failure?.reason ?? refusalOf(this.#context, this.#peerId, answer!);
+      const reason = failure?.reason ?? refusalOf(this.#context, this.#peerId, response!);
       this.#status?.deactivate("write", reason);
       this.#context.lost(this.#peerId, 1);
-      if (answer?.status === 403) this.#context.removedFromCluster();
+      if (response?.status === 403) this.#context.removedFromCluster();
     }
     if (!this.#isStopped) this.#next();
   }
 }
 
 /** Describes a non-204 response to a POST, and logs errors that need an operator's attention. */
-export function refusalOf(context: TransportContext, peerId: bigint, answer: PeerAnswer): string {
-  const text = answer.text.trim().slice(0, 200);
+export function refusalOf(
+  context: TransportContext,
+  peerId: bigint,
+  response: PeerResponse,
+): string {
+  const text = response.text.trim().slice(0, 200);
   const fields = { "remote-peer-id": idText(peerId), error: text };
-  if (answer.status === 403) {
+  if (response.status === 403) {
     context.logger.error("the member has been permanently removed from the cluster", fields);
-  } else if (answer.status === 412 && text === INCOMPATIBLE_VERSION) {
+  } else if (response.status === 412 && text === INCOMPATIBLE_VERSION) {
     context.logger.error(
       "request sent was ignored by remote peer due to server version incompatibility",
       fields,
     );
-  } else if (answer.status === 412 && text === CLUSTER_ID_MISMATCH) {
+  } else if (response.status === 412 && text === CLUSTER_ID_MISMATCH) {
     context.logger.error("request sent was ignored by remote peer due to cluster ID mismatch", {
       ...fields,
       "local-member-cluster-id": context.identity.clusterText,
     });
   }
-  return `status ${answer.status} ${text}`;
+  return `status ${response.status} ${text}`;
 }

@@ -5,7 +5,7 @@
 
 import type { TimerHandle } from "@kvorum/base";
 import { idText } from "./identity.ts";
-import { type PeerAnswer, RequestConnection } from "./request-connection.ts";
+import { type PeerResponse, RequestConnection } from "./request-connection.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { UrlRotation } from "./url-rotation.ts";
 
@@ -90,9 +90,9 @@ export class Prober {
     const { clock, limits, requestHeaders } = this.#context;
     const startedMs = clock.monotonicMs();
     const head = `GET /raft/probing HTTP/1.1\r\n${requestHeaders}`;
-    connection.send({ head, body: null }, limits.stalledMs, (answer, failure) => {
+    connection.send({ head, body: null }, limits.stalledMs, (response, failure) => {
       if (this.#isStopped) return;
-      if (answer !== null) this.#answered(answer, clock.monotonicMs() - startedMs);
+      if (response !== null) this.#answered(response, clock.monotonicMs() - startedMs);
       else if (failure!.wasStale && !isRepeated) this.#probe(true);
       else {
         this.#failure = failure!.reason;
@@ -101,10 +101,10 @@ export class Prober {
     });
   }
 
-  #answered(answer: PeerAnswer, roundTripMs: number): void {
-    const remoteMs = answer.status === 200 ? remoteTime(answer.text) : null;
+  #answered(response: PeerResponse, roundTripMs: number): void {
+    const remoteMs = response.status === 200 ? remoteTime(response.text) : null;
     if (remoteMs === null) {
-      this.#failure = `status ${answer.status} ${answer.text.trim().slice(0, 200)}`;
+      this.#failure = `status ${response.status} ${response.text.trim().slice(0, 200)}`;
       return;
     }
     this.#failure = null;
@@ -142,14 +142,14 @@ function milliseconds(value: number): string {
  * Returns the wall-clock time from a probe response, or null if the response does not report OK.
  */
 function remoteTime(text: string): number | null {
-  let answer: unknown;
+  let response: unknown;
   try {
-    answer = JSON.parse(text);
+    response = JSON.parse(text);
   } catch {
     return null;
   }
-  if (typeof answer !== "object" || answer === null) return null;
-  const { OK, Now } = answer as { readonly OK?: unknown; readonly Now?: unknown };
+  if (typeof response !== "object" || response === null) return null;
+  const { OK, Now } = response as { readonly OK?: unknown; readonly Now?: unknown };
   if (OK !== true || typeof Now !== "string") return null;
   // Truncate Go's nanoseconds, since Node parses at most milliseconds.
   const time = Date.parse(Now.replace(/(\.[0-9]{3})[0-9]+/, "$1"));

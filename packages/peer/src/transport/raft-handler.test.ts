@@ -21,7 +21,7 @@ const HEADERS = {
   "X-Etcd-Cluster-ID": "ba727bc531d249a5",
 };
 
-interface Answer {
+interface HandlerResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly text: string;
@@ -39,7 +39,7 @@ async function start(t: TestContext, options = {}): Promise<TestMember> {
   return member;
 }
 
-function ask(member: TestMember, path: string, request: Request = {}): Promise<Answer> {
+function ask(member: TestMember, path: string, request: Request = {}): Promise<HandlerResponse> {
   return new Promise((resolve, reject) => {
     const sent = httpRequest(
       {
@@ -84,14 +84,14 @@ test("the raft paths refuse other versions and clusters before anything else", a
   for (const path of ["/raft", "/raft/snapshot", STREAM, "/raft/stream/nonsense"]) {
     const request: Request = path.includes("stream") ? {} : { body: Buffer.from("x") };
     for (const [headers, text] of cases) {
-      const answer = await ask(member, path, { ...request, headers });
-      assert.deepEqual([answer.status, answer.text], [412, `${text}\n`]);
-      assert.equal(answer.headers["x-etcd-cluster-id"], "ba727bc531d249a5");
-      assert.equal(answer.headers["content-type"], "text/plain; charset=utf-8");
-      assert.equal(answer.headers["x-content-type-options"], "nosniff");
+      const response = await ask(member, path, { ...request, headers });
+      assert.deepEqual([response.status, response.text], [412, `${text}\n`]);
+      assert.equal(response.headers["x-etcd-cluster-id"], "ba727bc531d249a5");
+      assert.equal(response.headers["content-type"], "text/plain; charset=utf-8");
+      assert.equal(response.headers["x-content-type-options"], "nosniff");
     }
   }
-  const bare = await rawAnswer(member, `GET ${STREAM} HTTP/1.1\r\nHost: x\r\n\r\n`);
+  const bare = await rawResponse(member, `GET ${STREAM} HTTP/1.1\r\nHost: x\r\n\r\n`);
   assert.match(bare, /^HTTP\/1\.1 412 .*incompatible version\n/s);
 });
 
@@ -102,8 +102,8 @@ test("the raft paths take members of any release that shares a cluster version",
     { "X-Server-Version": "3.8.0-alpha.1", "X-Min-Cluster-Version": "3.7.9" },
     { "X-Server-Version": "4.1.0", "X-Min-Cluster-Version": "3.6.0" },
   ]) {
-    const answer = await ask(member, "/raft", { ...post({ type: MsgVote }), headers });
-    assert.equal(answer.status, 204);
+    const response = await ask(member, "/raft", { ...post({ type: MsgVote }), headers });
+    assert.equal(response.status, 204);
   }
 });
 
@@ -114,9 +114,9 @@ test("the raft paths refuse other methods with what is allowed", async (t) => {
     ["/raft/snapshot", "PUT", "POST"],
     [STREAM, "POST", "GET"],
   ] as const) {
-    const answer = await ask(member, path, { method });
-    assert.deepEqual([answer.status, answer.text], [405, "Method Not Allowed\n"]);
-    assert.equal(answer.headers["allow"], allowed);
+    const response = await ask(member, path, { method });
+    assert.deepEqual([response.status, response.text], [405, "Method Not Allowed\n"]);
+    assert.equal(response.headers["allow"], allowed);
   }
 });
 
@@ -147,10 +147,10 @@ test("a stream is refused with the status and text that Go members act on", asyn
       [STREAM, { "X-Raft-To": "1" }, 412, "to field mismatch"],
     ];
   for (const [path, headers, status, text] of cases) {
-    const answer = await ask(member, path, { headers });
-    assert.deepEqual([path, answer.status, answer.text], [path, status, `${text}\n`]);
-    assert.equal(answer.headers["x-etcd-cluster-id"], "ba727bc531d249a5");
-    assert.equal(answer.headers["x-server-version"], "3.7.1");
+    const response = await ask(member, path, { headers });
+    assert.deepEqual([path, response.status, response.text], [path, status, `${text}\n`]);
+    assert.equal(response.headers["x-etcd-cluster-id"], "ba727bc531d249a5");
+    assert.equal(response.headers["x-server-version"], "3.7.1");
   }
 });
 
@@ -174,7 +174,7 @@ test("an unknown sender's URLs are remembered, a removed one's are not", async (
 test("a stream's head is written at once, as Go members write it", async (t) => {
   const member = await start(t);
   member.transport.addPeer(PEER, ["http://127.0.0.1:1"]);
-  const head = await rawAnswer(
+  const head = await rawResponse(
     member,
     `GET ${STREAM} HTTP/1.1\r\nHost: x\r\nAccept-Encoding: gzip\r\n${lines(HEADERS)}X-Raft-To: e1d6363c32e62c9f\r\n\r\n`,
   );
@@ -186,9 +186,9 @@ test("a stream's head is written at once, as Go members write it", async (t) => 
 
 test("POST /raft hands the message to raft and answers 204 with nothing", async (t) => {
   const member = await start(t);
-  const answer = await ask(member, "/raft", post({ type: MsgVote, term: 7 }));
-  assert.deepEqual([answer.status, answer.text], [204, ""]);
-  assert.equal(answer.headers["x-etcd-cluster-id"], "ba727bc531d249a5");
+  const response = await ask(member, "/raft", post({ type: MsgVote, term: 7 }));
+  assert.deepEqual([response.status, response.text], [204, ""]);
+  assert.equal(response.headers["x-etcd-cluster-id"], "ba727bc531d249a5");
   assert.deepEqual(member.receiver.messages, [
     raftMessage({ type: MsgVote, from: PEER, to: LOCAL, term: 7 }),
   ]);
@@ -197,8 +197,8 @@ test("POST /raft hands the message to raft and answers 204 with nothing", async 
 test("POST /raft takes a large message that came in parts", async (t) => {
   const member = await start(t);
   const entries = [{ Term: 0, Index: 0, Type: 0, Data: Buffer.alloc(1_300_000, 5) }];
-  const answer = await ask(member, "/raft", post({ type: MsgProp, entries }));
-  assert.equal(answer.status, 204);
+  const response = await ask(member, "/raft", post({ type: MsgProp, entries }));
+  assert.equal(response.status, 204);
   assert.equal(member.receiver.messages[0]!.entries[0]!.Data!.length, 1_300_000);
 });
 
@@ -215,8 +215,8 @@ test("POST /raft refuses what raft must not get, without stopping the sender", a
     [post({ type: MsgVote, from: 0x66n }), 403, "cannot process message from removed member\n"],
   ];
   for (const [request, status, text] of cases) {
-    const answer = await ask(member, "/raft", request);
-    assert.deepEqual([answer.status, answer.text], [status, text]);
+    const response = await ask(member, "/raft", request);
+    assert.deepEqual([response.status, response.text], [status, text]);
   }
   assert.deepEqual(member.receiver.messages, []);
   assert.equal(member.observer.total("receive failures host"), 2);
@@ -233,9 +233,9 @@ test("GET /raft/probing tells the time", async (t) => {
   const clock = new FakeTime({ isSoonReal: true });
   clock.wallStartMs = Date.UTC(2026, 10, 20, 9, 25, 11, 267);
   const member = await start(t, { clock });
-  const answer = await ask(member, "/raft/probing", { headers: { "X-Etcd-Cluster-ID": "1" } });
+  const response = await ask(member, "/raft/probing", { headers: { "X-Etcd-Cluster-ID": "1" } });
   assert.deepEqual(
-    [answer.status, answer.text],
+    [response.status, response.text],
     [200, '{"OK":true,"Now":"2026-11-20T09:25:11.267Z"}\n'],
   );
 });
@@ -265,8 +265,8 @@ test("POST /raft/snapshot hands over message and database, and answers when they
     await new Promise((resolve) => setTimeout(resolve, 10));
     isSafe = true;
   };
-  const answer = await ask(member, "/raft/snapshot", { body: snapshotBody({}, database) });
-  assert.deepEqual([answer.status, answer.text, isSafe], [204, "", true]);
+  const response = await ask(member, "/raft/snapshot", { body: snapshotBody({}, database) });
+  assert.deepEqual([response.status, response.text, isSafe], [204, "", true]);
   assert.equal(member.receiver.snapshots[0]!.snapshot!.metadata!.index, 9);
   assert.ok(member.receiver.sinks[0]!.bytes.equals(database));
   assert.deepEqual(member.observer.events, [
@@ -298,8 +298,8 @@ test("POST /raft/snapshot refuses a body that is no snapshot for this member", a
     ],
   ];
   for (const [body, status, text] of cases) {
-    const answer = await ask(member, "/raft/snapshot", { body });
-    assert.deepEqual([answer.status, answer.text], [status, `${text}\n`]);
+    const response = await ask(member, "/raft/snapshot", { body });
+    assert.deepEqual([response.status, response.text], [status, `${text}\n`]);
   }
   assert.deepEqual(member.receiver.sinks, []);
   const unknown = "snapshot from UNKNOWN_SNAPSHOT_SENDER";
@@ -390,7 +390,7 @@ function lines(headers: { readonly [name: string]: string }): string {
 }
 
 /** The first bytes of the answer to raw ones. */
-function rawAnswer(member: TestMember, request: string): Promise<string> {
+function rawResponse(member: TestMember, request: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect(member.port, "127.0.0.1");
     socket.on("error", reject);

@@ -18,7 +18,7 @@ import {
 } from "./identity.ts";
 import { isLocalType, readMessage } from "./message-codec.ts";
 import type { Peer } from "./peer.ts";
-import { emptyAnswer, plainText, refuseBody } from "./plain-answers.ts";
+import { emptyResponse, plainText, refuseBody } from "./plain-responses.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import type { StreamKind } from "./stream-kind.ts";
 import type { TransportContext } from "./transport-context.ts";
@@ -238,7 +238,7 @@ export class RaftHandler {
       return;
     }
     if (isLocalType(message.type)) {
-      emptyAnswer(response, 204);
+      emptyResponse(response, 204);
       return;
     }
     // Never return 403 for a message addressed to another member, because the sender would stop
@@ -254,7 +254,7 @@ export class RaftHandler {
       return;
     }
     receiver.receive([message]);
-    emptyAnswer(response, 204);
+    emptyResponse(response, 204);
   }
 
   #failed(request: IncomingMessage): void {

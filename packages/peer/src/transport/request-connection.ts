@@ -5,11 +5,11 @@
 
 import type { TimerHandle } from "@kvorum/base";
 import { ClientConnection, type ConnectionOwner } from "./client-connection.ts";
-import type { AnswerHead } from "./http-answer.ts";
+import type { ResponseHead } from "./http-response.ts";
 import type { TransportContext } from "./transport-context.ts";
 import type { PeerUrl } from "./url-rotation.ts";
 
-export interface PeerAnswer {
+export interface PeerResponse {
   readonly status: number;
   /** The body, truncated at the response size limit. */
   readonly text: string;
@@ -30,7 +30,7 @@ export interface RequestFailure {
   readonly wasStale: boolean;
 }
 
-type Outcome = (answer: PeerAnswer | null, failure: RequestFailure | null) => void;
+type Outcome = (response: PeerResponse | null, failure: RequestFailure | null) => void;
 
 export class RequestConnection implements ConnectionOwner {
   readonly #context: TransportContext;
@@ -40,9 +40,9 @@ export class RequestConnection implements ConnectionOwner {
   #outcome: Outcome | null = null;
   #timer: TimerHandle | null = null;
   #requestsCount = 0;
-  #head: AnswerHead | null = null;
+  #head: ResponseHead | null = null;
   #text = "";
-  #hasAnswer = false;
+  #hasResponse = false;
   /** Whether any byte has been received since the request was sent. */
   #hasBytes = false;
 
@@ -75,7 +75,7 @@ export class RequestConnection implements ConnectionOwner {
     this.#requestsCount++;
     this.#head = null;
     this.#text = "";
-    this.#hasAnswer = false;
+    this.#hasResponse = false;
     this.#hasBytes = false;
     this.#timer = this.#context.timers.after(timeoutMs, () => this.#connection.fail("timeout"));
     if (this.#isOpened) this.#write();
@@ -94,29 +94,29 @@ export class RequestConnection implements ConnectionOwner {
     if (this.#request !== null) this.#write();
   }
 
-  answerHead(head: AnswerHead): void {
+  answerHead(head: ResponseHead): void {
     this.#head = head;
   }
 
-  answerBody(bytes: Uint8Array): void {
-    if (this.#text.length < this.#context.limits.answerBytes) {
+  responseBody(bytes: Uint8Array): void {
+    if (this.#text.length < this.#context.limits.responseBytes) {
       this.#text += Buffer.from(bytes).toString("latin1");
     }
   }
 
-  answerEnd(): void {
-    this.#hasAnswer = true;
+  responseEnd(): void {
+    this.#hasResponse = true;
   }
 
   chunkRead(): void {
     this.#hasBytes = true;
-    if (this.#hasAnswer) this.#answered();
+    if (this.#hasResponse) this.#answered();
     // Unsolicited bytes.
     else if (this.#outcome === null) this.#connection.close();
   }
 
   closed(reason: string): void {
-    if (this.#hasAnswer) {
+    if (this.#hasResponse) {
       this.#answered();
       return;
     }
@@ -137,7 +137,7 @@ export class RequestConnection implements ConnectionOwner {
 
   #answered(): void {
     const { status, keepsAlive } = this.#head!;
-    this.#hasAnswer = false;
+    this.#hasResponse = false;
     if (!keepsAlive) this.#connection.close();
     this.#take()?.({ status, text: this.#text }, null);
   }

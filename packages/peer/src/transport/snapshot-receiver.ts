@@ -14,7 +14,7 @@ import { reasonOf } from "./client-connection.ts";
 import { FrameCursor, uint64Of } from "./frame-cursor.ts";
 import { idText, SNAPSHOT_HEADER } from "./identity.ts";
 import { readMessage } from "./message-codec.ts";
-import { emptyAnswer, refuseBody } from "./plain-answers.ts";
+import { emptyResponse, refuseBody } from "./plain-responses.ts";
 import type { TransportContext } from "./transport-context.ts";
 
 /** etcd's sender label for a snapshot whose message cannot be decoded. */
@@ -169,7 +169,7 @@ export class SnapshotReceiver {
       () => {
         this.#context.logger.info("received and saved database snapshot", this.#fields());
         this.#count("success");
-        emptyAnswer(this.#response, 204);
+        emptyResponse(this.#response, 204);
       },
       (error: unknown) => {
         const reason = reasonOf(error);

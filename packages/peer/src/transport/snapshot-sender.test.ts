@@ -6,7 +6,7 @@ import { FakeTime } from "@kvorum/base/testing";
 import { raftpb } from "@kvorum/proto";
 import {
   NO_CONTENT,
-  plainAnswer,
+  plainResponse,
   ScriptedPeer,
   startMember,
   turn,
@@ -86,11 +86,11 @@ test("a snapshot goes from member to member whole, and raft is told on both side
 
 test("a snapshot that is refused, cut or not readable fails, and its body is closed once", async (t) => {
   const a = await startMember(t, { id: A });
-  let answer: string | "close" = "";
+  let response: string | "close" = "";
   const peer = await ScriptedPeer.listen(
     t,
     ({ socket }) => {
-      if (answer !== "close") return answer;
+      if (response !== "close") return response;
       socket.destroy();
       return null;
     },
@@ -98,13 +98,13 @@ test("a snapshot that is refused, cut or not readable fails, and its body is clo
   );
   a.transport.addRemote(B, [peer.url]);
   const cases: readonly (readonly [string, Database, string])[] = [
-    [plainAnswer(412, "cluster ID mismatch"), new Database(2_000_000), "cluster ID mismatch"],
-    [plainAnswer(500, "failed to save KV snapshot (x)"), new Database(10), "failed to save"],
+    [plainResponse(412, "cluster ID mismatch"), new Database(2_000_000), "cluster ID mismatch"],
+    [plainResponse(500, "failed to save KV snapshot (x)"), new Database(10), "failed to save"],
     ["close", new Database(20_000_000), ""],
     ["", new Database(2_000_000, 1_000_000), "disk on fire"],
   ];
   for (const [i, [given, database, reason]] of cases.entries()) {
-    answer = given;
+    response = given;
     a.transport.sendSnapshot(snapshot(), database);
     await a.until("raft is told", () => a.receiver.snapshotReports.length === i + 1);
     assert.equal(a.receiver.snapshotReports.at(-1), "b2 failure");
@@ -119,7 +119,7 @@ test("a snapshot that is refused, cut or not readable fails, and its body is clo
 
 test("a refused snapshot is not read to its end", async (t) => {
   const a = await startMember(t, { id: A });
-  const peer = await ScriptedPeer.listen(t, () => plainAnswer(500, "no"), a);
+  const peer = await ScriptedPeer.listen(t, () => plainResponse(500, "no"), a);
   a.transport.addRemote(B, [peer.url]);
   const database = new Database(64 * 1024 * 1024);
   a.transport.sendSnapshot(snapshot(), database);

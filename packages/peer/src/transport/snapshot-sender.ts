@@ -10,7 +10,7 @@ import type { TimerHandle } from "@kvorum/base";
 import type { raftpb } from "@kvorum/proto";
 import type { SnapshotBody } from "../transport-port.ts";
 import { ClientConnection, type ConnectionOwner, reasonOf } from "./client-connection.ts";
-import type { AnswerHead } from "./http-answer.ts";
+import type { ResponseHead } from "./http-response.ts";
 import { idText, SNAPSHOT_HEADER } from "./identity.ts";
 import { writeMessageFrame } from "./message-frames.ts";
 import { OutputBuffer } from "./output-buffer.ts";
@@ -38,9 +38,9 @@ export class SnapshotSender implements ConnectionOwner {
   #offset = 0;
   #progressMs: number;
   #timer: TimerHandle | null = null;
-  #head: AnswerHead | null = null;
+  #head: ResponseHead | null = null;
   #text = "";
-  #hasAnswer = false;
+  #hasResponse = false;
   #isPieceDue = false;
   #isEnded = false;
 
@@ -84,7 +84,7 @@ export class SnapshotSender implements ConnectionOwner {
     this.#onDrain();
   }
 
-  answerHead(head: AnswerHead): void {
+  answerHead(head: ResponseHead): void {
     this.#head = head;
     // Stop sending: a response before the end of the database is a rejection. Allow a few seconds
     // for its body.
@@ -94,18 +94,18 @@ export class SnapshotSender implements ConnectionOwner {
     );
   }
 
-  answerBody(bytes: Uint8Array): void {
-    if (this.#text.length < this.#context.limits.answerBytes) {
+  responseBody(bytes: Uint8Array): void {
+    if (this.#text.length < this.#context.limits.responseBytes) {
       this.#text += Buffer.from(bytes).toString("latin1");
     }
   }
 
-  answerEnd(): void {
-    this.#hasAnswer = true;
+  responseEnd(): void {
+    this.#hasResponse = true;
   }
 
   chunkRead(): void {
-    if (this.#hasAnswer) this.#answered();
+    if (this.#hasResponse) this.#answered();
   }
 
   closed(reason: string): void {
@@ -134,25 +134,25 @@ export class SnapshotSender implements ConnectionOwner {
     if (missing === 0) {
       socket.off("drain", this.#onDrain);
       socket.write("0\r\n\r\n", "latin1");
-      this.#watch(this.#context.limits.snapshotAnswerMs);
+      this.#watch(this.#context.limits.snapshotResponseMs);
       return;
     }
-    let piece: Uint8Array;
+    let chunk: Uint8Array;
     try {
-      piece = body.read(this.#offset, Math.min(PIECE_BYTES, missing));
+      chunk = body.read(this.#offset, Math.min(PIECE_BYTES, missing));
     } catch (error) {
       this.#fail(`read the database: ${reasonOf(error)}`);
       return;
     }
-    if (piece.length === 0 || piece.length > missing) {
-      this.#fail(`read the database: ${piece.length} bytes at ${this.#offset}`);
+    if (chunk.length === 0 || chunk.length > missing) {
+      this.#fail(`read the database: ${chunk.length} bytes at ${this.#offset}`);
       return;
     }
-    this.#offset += piece.length;
-    this.#context.observer.sentBytes(this.#options.peerId, piece.length);
+    this.#offset += chunk.length;
+    this.#context.observer.sentBytes(this.#options.peerId, chunk.length);
     socket.cork();
-    socket.write(`${piece.length.toString(16)}\r\n`, "latin1");
-    socket.write(piece);
+    socket.write(`${chunk.length.toString(16)}\r\n`, "latin1");
+    socket.write(chunk);
     const isDrained = socket.write("\r\n", "latin1");
     socket.uncork();
     if (isDrained) this.#onDrain();
@@ -172,10 +172,10 @@ export class SnapshotSender implements ConnectionOwner {
 
   #answered(): void {
     if (this.#isEnded) return;
-    const answer = { status: this.#head!.status, text: this.#text };
-    if (answer.status !== 204) {
-      const reason = refusalOf(this.#context, this.#options.peerId, answer);
-      if (answer.status === 403) this.#context.removedFromCluster();
+    const response = { status: this.#head!.status, text: this.#text };
+    if (response.status !== 204) {
+      const reason = refusalOf(this.#context, this.#options.peerId, response);
+      if (response.status === 403) this.#context.removedFromCluster();
       this.#fail(reason);
       return;
     }

@@ -11,7 +11,7 @@ import type { TimerHandle } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
 import { AppendDecoder } from "./append-frames.ts";
 import { ClientConnection, type ConnectionOwner } from "./client-connection.ts";
-import type { AnswerHead } from "./http-answer.ts";
+import type { ResponseHead } from "./http-response.ts";
 import {
   ACCEPTED_COMMITS_HEADER,
   CLUSTER_ID_MISMATCH,
@@ -90,7 +90,7 @@ export class StreamDialer implements ConnectionOwner {
     this.#watch(connection, this.#context.limits.stalledMs);
   }
 
-  answerHead(head: AnswerHead): void {
+  answerHead(head: ResponseHead): void {
     if (head.status !== 200) {
       this.#refusal = { status: head.status, text: "" };
       return;
@@ -115,20 +115,20 @@ export class StreamDialer implements ConnectionOwner {
     this.#status.activate();
   }
 
-  answerBody(bytes: Uint8Array): void {
+  responseBody(bytes: Uint8Array): void {
     const decoder = this.#decoder;
     if (decoder !== null) {
       this.#receivedBytes += bytes.length;
       decoder.decode(bytes, this.#messages);
       return;
     }
-    const refusal = this.#refusal;
-    if (refusal !== null && refusal.text.length < this.#context.limits.answerBytes) {
-      refusal.text += Buffer.from(bytes).toString("latin1");
+    const rejection = this.#refusal;
+    if (rejection !== null && rejection.text.length < this.#context.limits.responseBytes) {
+      rejection.text += Buffer.from(bytes).toString("latin1");
     }
   }
 
-  answerEnd(): void {
+  responseEnd(): void {
     if (this.#decoder !== null) this.#connection?.fail("EOF");
   }
 
@@ -255,9 +255,9 @@ export class StreamDialer implements ConnectionOwner {
    * Handles a response that did not open a stream. A 412 is identified by its body, which may
    * arrive in several chunks.
    */
-  #refused(refusal: { status: number; text: string }): void {
+  #refused(rejection: { status: number; text: string }): void {
     const connection = this.#connection;
-    if (refusal.status === 412 && connection !== null && !refusal.text.includes("\n")) {
+    if (rejection.status === 412 && connection !== null && !rejection.text.includes("\n")) {
       if (!connection.isIdle) return;
     }
     connection?.close();
@@ -266,23 +266,23 @@ export class StreamDialer implements ConnectionOwner {
     this.#timer?.cancel();
     this.#leaveUrl();
     const { logger } = this.#context;
-    const text = refusal.text.trim().slice(0, 200);
-    if (refusal.status === 410) {
+    const text = rejection.text.trim().slice(0, 200);
+    if (rejection.status === 410) {
       logger.error("the member has been permanently removed from the cluster", this.#fields());
       this.#isStopped = true;
       this.#status.deactivate("dial", "removed from the cluster");
       this.#context.removedFromCluster();
       return;
     }
-    this.#status.deactivate("dial", `status ${refusal.status} ${text}`);
-    this.#logRefusal(refusal.status, text);
+    this.#status.deactivate("dial", `status ${rejection.status} ${text}`);
+    this.#logRefusal(rejection.status, text);
     this.#redial();
   }
 
   #logRefusal(status: number, text: string): void {
-    const refusal = `${status} ${text}`;
-    if (refusal !== this.#lastRefusal) this.#refusalsCount = 0;
-    this.#lastRefusal = refusal;
+    const rejection = `${status} ${text}`;
+    if (rejection !== this.#lastRefusal) this.#refusalsCount = 0;
+    this.#lastRefusal = rejection;
     if (this.#refusalsCount++ % REFUSALS_PER_LINE !== 0) return;
     const { logger, identity } = this.#context;
     const fields = { ...this.#fields(), status, error: text };

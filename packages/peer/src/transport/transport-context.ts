@@ -8,7 +8,7 @@
 
 import type { Socket } from "node:net";
 import { assert, parseVersion } from "@kvorum/base";
-import { AddressBook } from "@kvorum/names";
+import { CachingResolver } from "@kvorum/names";
 import { type TransportLimits, transportLimits } from "../limits.ts";
 import type { PeerReceiver } from "../transport-port.ts";
 import { type Identity, idText, requestHeaders } from "./identity.ts";
@@ -33,7 +33,7 @@ export class TransportContext {
   readonly clock: HttpTransportOptions["clock"];
   readonly timers: HttpTransportOptions["timers"];
   readonly tls: HttpTransportOptions["tls"];
-  readonly names: AddressBook;
+  readonly names: CachingResolver;
   readonly localAddress: string | null;
   readonly logger: PeerLogger;
   readonly observer: PeerObserver;
@@ -64,7 +64,7 @@ export class TransportContext {
     this.timers = options.timers;
     this.tls = options.tls;
     this.localAddress = options.localAddress ?? null;
-    this.names = options.names ?? new AddressBook(options);
+    this.names = options.names ?? new CachingResolver(options);
     this.logger = options.logger;
     this.observer = options.observer ?? SILENT;
     this.limits = transportLimits(options.limits ?? {});

@@ -5,7 +5,7 @@
  */
 
 import type { Clock, Timers } from "@kvorum/base";
-import type { AddressBook } from "@kvorum/names";
+import type { CachingResolver } from "@kvorum/names";
 import type { TlsSettings } from "@kvorum/net";
 import type { TransportLimits } from "../limits.ts";
 import type { PeerReceiver } from "../transport-port.ts";
@@ -87,7 +87,7 @@ export interface HttpTransportOptions {
   /** The source address for peer connections. If null (the default), the OS chooses. */
   readonly localAddress?: string | null;
   /** Resolves peer host names. Defaults to the system resolver. */
-  readonly names?: AddressBook;
+  readonly names?: CachingResolver;
   readonly logger: PeerLogger;
   readonly observer?: PeerObserver | null;
   readonly limits?: Partial<TransportLimits>;

@@ -44,7 +44,7 @@ export function splitAddress(address: string): { host: string; port: number } | 
   return { host: match[1] ?? match[2] ?? "", port: Number(match[3]) };
 }
 
-export function tellReady(process: ProxyProcess, log: Logger): void {
+export function notifyReady(process: ProxyProcess, log: Logger): void {
   const { environment, pid, timers } = process;
   new ServiceManager({ environment, pid, timers, log }).ready();
 }

@@ -5,7 +5,14 @@ import { followEndpoints, initialEndpoints } from "../endpoints/member-endpoints
 import { parseRemote, type Remote, Remotes } from "../gateway/remotes.ts";
 import { TcpGateway } from "../gateway/tcp-gateway.ts";
 import type { RunProxy } from "./process-port.ts";
-import { createLog, forEver, listenFailure, sourceOf, splitAddress, tellReady } from "./shared.ts";
+import {
+  createLog,
+  forEver,
+  listenFailure,
+  notifyReady,
+  sourceOf,
+  splitAddress,
+} from "./shared.ts";
 
 export const startGateway: RunProxy = async (flags, words, process) => {
   const { terminal, timers } = process;
@@ -68,7 +75,7 @@ export const startGateway: RunProxy = async (flags, words, process) => {
     syncIntervalMs: 0,
     onChange: (changed) => members.replace(changed.map(parseRemote)),
   });
-  tellReady(process, log);
+  notifyReady(process, log);
   log.info("ready to proxy client requests", { endpoints: remotes.map(({ address }) => address) });
   return await forEver();
 };

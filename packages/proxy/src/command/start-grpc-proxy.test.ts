@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { systemClock, systemTimers } from "@kvorum/http2";
-import { OpensslAuthority, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import type { ProxyProcess } from "./process-port.ts";
 import { run } from "./run.ts";
 
@@ -32,7 +32,7 @@ test("a gRPC proxy shows the cluster no certificate that names a user", {
   skip: skipWithout("openssl"),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "proxy-certificate" });
-  const authority = new OpensslAuthority(directory.path);
+  const authority = new OpensslCa(directory.path);
   const alternativeNames = "IP:127.0.0.1";
   const named = authority.issue({ name: "named", commonName: "root", alternativeNames });
   const nameless = authority.issue({ name: "nameless", commonName: "", alternativeNames });

@@ -8,7 +8,7 @@ import { initialEndpoints } from "../endpoints/member-endpoints.ts";
 import { GrpcProxy } from "../grpc-proxy.ts";
 import type { ListenTls, ProxyListener } from "../listening-port.ts";
 import type { RunProxy } from "./process-port.ts";
-import { createLog, forEver, listenFailure, readFile, sourceOf, tellReady } from "./shared.ts";
+import { createLog, forEver, listenFailure, notifyReady, readFile, sourceOf } from "./shared.ts";
 
 /**
  * Upper bound on the advertised stream limit, as for members. More would let one client exhaust
@@ -84,7 +84,7 @@ export const startGrpcProxy: RunProxy = async (flags, _words, process) => {
   // On shutdown, deregister from the list of proxies immediately.
   process.onStop(() => proxy.close());
   log.info("started gRPC proxy", { address });
-  tellReady(process, log);
+  notifyReady(process, log);
   return await forEver();
 };
 
@@ -195,9 +195,9 @@ function serveProfiles(
   server: HttpServer,
   serveProfile: Parameters<RunProxy>[2]["serveProfile"],
 ): void {
-  const [answer] = server.listeners("request") as [(...asked: unknown[]) => void];
+  const [reply] = server.listeners("request") as [(...requested: unknown[]) => void];
   server.removeAllListeners("request");
   server.on("request", (request, response) => {
-    if (!serveProfile(request, response)) answer.call(server, request, response);
+    if (!serveProfile(request, response)) reply.call(server, request, response);
   });
 }

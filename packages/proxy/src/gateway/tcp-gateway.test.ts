@@ -23,12 +23,12 @@ test("TcpGateway has the system look after both sides of a silent connection", a
   });
   const ownPort = await gateway.listen();
   t.after(() => gateway.close());
-  const asked = t.mock.method(Socket.prototype, "setKeepAlive");
+  const requested = t.mock.method(Socket.prototype, "setKeepAlive");
   const client = connect(ownPort, "127.0.0.1").resume();
   await once(client, "end");
   client.destroy();
   assert.deepEqual(
-    asked.mock.calls.map((call) => call.arguments),
+    requested.mock.calls.map((call) => call.arguments),
     [
       [true, 15_000],
       [true, 15_000],

@@ -18,7 +18,7 @@ export interface PagesOptions {
   readonly metrics: MetricsRegistry;
 }
 
-interface PageAnswer {
+interface PageResponse {
   readonly status: number;
   readonly headers: readonly (readonly [string, string])[];
   readonly body: Uint8Array;
@@ -35,9 +35,9 @@ export class HttpPages {
   /** Creates the HTTP/1 server. It does not listen on a port itself. */
   createServer(): Server {
     return createServer((request, response) => {
-      void this.#answer(request.method ?? "", request.url ?? "").then((answer) => {
-        response.writeHead(answer.status, Object.fromEntries(answer.headers));
-        response.end(answer.body);
+      void this.#answer(request.method ?? "", request.url ?? "").then((reply) => {
+        response.writeHead(reply.status, Object.fromEntries(reply.headers));
+        response.end(reply.body);
       });
     });
   }
@@ -50,7 +50,7 @@ export class HttpPages {
   };
 
   /** Never rejects. */
-  async #answer(method: string, url: string): Promise<PageAnswer> {
+  async #answer(method: string, url: string): Promise<PageResponse> {
     const { client, own, metrics } = this.#options;
     const path = url.replace(/\?.*$/s, "");
     try {
@@ -58,21 +58,21 @@ export class HttpPages {
         case "/metrics":
           return await clusterMetrics(this.#options);
         case "/health":
-          return healthAnswer(await checkCluster(client));
+          return healthResponse(await checkCluster(client));
         case "/proxy/metrics":
-          return pageAnswer(200, EXPOSITION_CONTENT_TYPE, utf8ToBytes(metrics.expose()));
+          return pageResponse(200, EXPOSITION_CONTENT_TYPE, utf8ToBytes(metrics.expose()));
         case "/proxy/health":
-          return healthAnswer(await checkProxy(own));
+          return healthResponse(await checkProxy(own));
         default: {
           const isKnown = PATHS.has(path);
-          return textAnswer(
+          return textResponse(
             isKnown ? 405 : 404,
             isKnown ? "Method Not Allowed" : "404 page not found",
           );
         }
       }
     } catch (error) {
-      return textAnswer(500, error instanceof Error ? error.message : String(error));
+      return textResponse(500, error instanceof Error ? error.message : String(error));
     }
   }
 }
@@ -84,21 +84,21 @@ const PATHS: ReadonlySet<string> = new Set([
   "/proxy/health",
 ]);
 
-function pageAnswer(status: number, type: string, body: Uint8Array): PageAnswer {
+function pageResponse(status: number, type: string, body: Uint8Array): PageResponse {
   return { status, headers: [["content-type", type]], body };
 }
 
-function textAnswer(status: number, text: string): PageAnswer {
-  return pageAnswer(status, "text/plain; charset=utf-8", utf8ToBytes(`${text}\n`));
+function textResponse(status: number, text: string): PageResponse {
+  return pageResponse(status, "text/plain; charset=utf-8", utf8ToBytes(`${text}\n`));
 }
 
-function healthAnswer(health: Health): PageAnswer {
+function healthResponse(health: Health): PageResponse {
   const status = health.health === "true" ? 200 : 503;
-  return pageAnswer(status, "application/json", utf8ToBytes(JSON.stringify(health)));
+  return pageResponse(status, "application/json", utf8ToBytes(JSON.stringify(health)));
 }
 
 /** Returns the metrics of the first member that responds. */
-async function clusterMetrics({ client, tls }: PagesOptions): Promise<PageAnswer> {
+async function clusterMetrics({ client, tls }: PagesOptions): Promise<PageResponse> {
   let failure = "there is no endpoint";
   for (const endpoint of client.endpoints) {
     const url = endpointUrl(endpoint, usesTls([endpoint], tls !== null));
@@ -106,7 +106,7 @@ async function clusterMetrics({ client, tls }: PagesOptions): Promise<PageAnswer
       const request = { path: "/metrics", idleTimeoutMs: METRICS_TIMEOUT_MS };
       const { status, headers, body } = await new HttpClient({ tls }).send(url, request);
       if (status !== 200) throw new Error(`status ${status}`);
-      return pageAnswer(200, headers["content-type"] ?? "text/plain", body);
+      return pageResponse(200, headers["content-type"] ?? "text/plain", body);
     } catch (error) {
       failure = `${url}/metrics: ${error instanceof Error ? error.message : String(error)}`;
     }

@@ -39,9 +39,9 @@ export class ClusterKv implements KvService {
     const passage = this.#passages.get(path);
     const method = rawMethod(path, kind);
     const sent = passage === undefined ? request : passage.request(request);
-    const answer = await (call === null
+    const response = await (call === null
       ? this.#upstream.own(method, sent)
       : this.#upstream.unary(method, sent, call));
-    return passage === undefined ? answer : passage.answer(answer);
+    return passage === undefined ? response : passage.answer(response);
   }
 }

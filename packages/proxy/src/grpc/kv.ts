@@ -46,14 +46,14 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
         }
       }
       const read = cache.begin(id, request);
-      let answer: Uint8Array | null = null;
+      let response: Uint8Array | null = null;
       try {
-        answer = await service.call(RANGE, bytes, call);
-        if (isOrdered && request.revision === 0) answer = await notOlder(answer, bytes, call);
+        response = await service.call(RANGE, bytes, call);
+        if (isOrdered && request.revision === 0) response = await notOlder(response, bytes, call);
       } finally {
-        cache.finish(read, answer);
+        cache.finish(read, response);
       }
-      call.respond(answer);
+      call.respond(response);
     });
   });
 
@@ -66,20 +66,20 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
     call: UnaryCall,
   ): Promise<Uint8Array> => {
     const before = seenRevision;
-    let answer = first;
+    let response = first;
     for (let tries = 1; ; tries++) {
-      const revision = headerRevision(answer);
+      const revision = headerRevision(response);
       if (revision >= before) {
         seenRevision = Math.max(seenRevision, revision);
-        return answer;
+        return response;
       }
       // The last attempt is linearizable, so its response cannot be stale.
       const isLast = tries >= MAX_ORDERING_TRIES;
       const next = isLast
         ? pb.encodeRangeRequest({ ...pb.decodeRangeRequest(request), serializable: false })
         : request;
-      answer = await service.call(RANGE, next, call);
-      if (isLast) return answer;
+      response = await service.call(RANGE, next, call);
+      if (isLast) return response;
     }
   };
 
@@ -92,10 +92,10 @@ export function registerKv(routes: GrpcRoutes, options: KvOptions): void {
       answering(call, async () => {
         const keys = keysOf(bytes);
         try {
-          const answer = await service.call(path, bytes, call);
+          const response = await service.call(path, bytes, call);
           for (const range of keys) cache.invalidate(range);
-          if (isOrdered) seenRevision = Math.max(seenRevision, headerRevision(answer));
-          call.respond(answer);
+          if (isOrdered) seenRevision = Math.max(seenRevision, headerRevision(response));
+          call.respond(response);
         } catch (error) {
           // The write may have been applied despite the error.
           for (const range of keys) cache.invalidate(range);
@@ -124,6 +124,6 @@ function writtenKeys(txn: pb.TxnRequest): readonly KeyRange[] {
 }
 
 /** Returns the header revision of any response. The header is the same field in all of them. */
-function headerRevision(answer: Uint8Array): number {
-  return pb.decodeCompactionResponse(answer).header?.revision ?? 0;
+function headerRevision(response: Uint8Array): number {
+  return pb.decodeCompactionResponse(response).header?.revision ?? 0;
 }

@@ -26,14 +26,14 @@ function renewalsOver(next: () => Promise<unknown>) {
 }
 
 test("renewals that a cluster refuses are sent again after a pause, and not when nobody waits", async () => {
-  const refusal = {
+  const rejection = {
     status: 14,
     description: "no",
     message: "no",
     outcome: "did not happen",
   } as const;
   const { renewals, time, streamsCount } = renewalsOver(() =>
-    Promise.reject(new ClientError({ code: "Other", ...refusal })),
+    Promise.reject(new ClientError({ code: "Other", ...rejection })),
   );
   const renewal = renewals.renew(7n);
   await settle();

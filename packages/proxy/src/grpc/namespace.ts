@@ -64,24 +64,24 @@ export class Namespace {
    * translated by the code that coalesces them.
    */
   passages(): ReadonlyMap<string, Passage> {
-    const answerWith =
-      <Answer>(
-        decode: (bytes: Uint8Array) => Answer,
-        encode: (answer: Answer) => Uint8Array,
-        change: (answer: Answer) => void,
+    const respondWith =
+      <CachedResponse>(
+        decode: (bytes: Uint8Array) => CachedResponse,
+        encode: (response: CachedResponse) => Uint8Array,
+        change: (response: CachedResponse) => void,
       ): Transform =>
       (bytes) => {
-        const answer = decode(bytes);
-        change(answer);
-        return encode(answer);
+        const response = decode(bytes);
+        change(response);
+        return encode(response);
       };
     const strip = (kv: WithKey | null): void => {
       if (kv !== null) kv.key = this.remove(kv.key);
     };
     const stripAll = (kvs: readonly WithKey[]): void => kvs.forEach(strip);
     const range = {
-      request: answerWith(pb.decodeRangeRequest, pb.encodeRangeRequest, (one) => this.#range(one)),
-      answer: answerWith(pb.decodeRangeResponse, pb.encodeRangeResponse, ({ kvs }) =>
+      request: respondWith(pb.decodeRangeRequest, pb.encodeRangeRequest, (one) => this.#range(one)),
+      answer: respondWith(pb.decodeRangeResponse, pb.encodeRangeResponse, ({ kvs }) =>
         stripAll(kvs),
       ),
     };
@@ -99,7 +99,7 @@ export class Namespace {
         "/etcdserverpb.KV/RangeStream",
         {
           request: range.request,
-          answer: answerWith(
+          answer: respondWith(
             pb.decodeRangeStreamResponse,
             pb.encodeRangeStreamResponse,
             ({ rangeResponse }) => stripAll(rangeResponse?.kvs ?? []),
@@ -109,10 +109,10 @@ export class Namespace {
       [
         "/etcdserverpb.KV/Put",
         {
-          request: answerWith(pb.decodePutRequest, pb.encodePutRequest, (one) => {
+          request: respondWith(pb.decodePutRequest, pb.encodePutRequest, (one) => {
             one.key = this.#addToKey(one.key);
           }),
-          answer: answerWith(pb.decodePutResponse, pb.encodePutResponse, ({ prevKv }) =>
+          answer: respondWith(pb.decodePutResponse, pb.encodePutResponse, ({ prevKv }) =>
             strip(prevKv),
           ),
         },
@@ -120,10 +120,10 @@ export class Namespace {
       [
         "/etcdserverpb.KV/DeleteRange",
         {
-          request: answerWith(pb.decodeDeleteRangeRequest, pb.encodeDeleteRangeRequest, (one) =>
+          request: respondWith(pb.decodeDeleteRangeRequest, pb.encodeDeleteRangeRequest, (one) =>
             this.#range(one),
           ),
-          answer: answerWith(
+          answer: respondWith(
             pb.decodeDeleteRangeResponse,
             pb.encodeDeleteRangeResponse,
             ({ prevKvs }) => stripAll(prevKvs),
@@ -133,9 +133,9 @@ export class Namespace {
       [
         "/etcdserverpb.KV/Txn",
         {
-          request: answerWith(pb.decodeTxnRequest, pb.encodeTxnRequest, (one) => this.#txn(one)),
-          answer: answerWith(pb.decodeTxnResponse, pb.encodeTxnResponse, (one) =>
-            this.#txnAnswer(one),
+          request: respondWith(pb.decodeTxnRequest, pb.encodeTxnRequest, (one) => this.#txn(one)),
+          answer: respondWith(pb.decodeTxnResponse, pb.encodeTxnResponse, (one) =>
+            this.#txnResponse(one),
           ),
         },
       ],
@@ -143,7 +143,7 @@ export class Namespace {
         "/etcdserverpb.Lease/LeaseTimeToLive",
         {
           request: same,
-          answer: answerWith(
+          answer: respondWith(
             pb.decodeLeaseTimeToLiveResponse,
             pb.encodeLeaseTimeToLiveResponse,
             (one) => {
@@ -155,32 +155,36 @@ export class Namespace {
       [
         `${lock}/Lock`,
         {
-          request: answerWith(v3lockpb.decodeLockRequest, v3lockpb.encodeLockRequest, (one) => {
+          request: respondWith(v3lockpb.decodeLockRequest, v3lockpb.encodeLockRequest, (one) => {
             one.name = this.add(one.name);
           }),
-          answer: answerWith(v3lockpb.decodeLockResponse, v3lockpb.encodeLockResponse, strip),
+          answer: respondWith(v3lockpb.decodeLockResponse, v3lockpb.encodeLockResponse, strip),
         },
       ],
       [
         `${lock}/Unlock`,
         {
-          request: answerWith(v3lockpb.decodeUnlockRequest, v3lockpb.encodeUnlockRequest, (one) => {
-            one.key = this.#addToKey(one.key);
-          }),
+          request: respondWith(
+            v3lockpb.decodeUnlockRequest,
+            v3lockpb.encodeUnlockRequest,
+            (one) => {
+              one.key = this.#addToKey(one.key);
+            },
+          ),
           answer: same,
         },
       ],
       [
         `${election}/Campaign`,
         {
-          request: answerWith(
+          request: respondWith(
             v3electionpb.decodeCampaignRequest,
             v3electionpb.encodeCampaignRequest,
             (one) => {
               one.name = this.add(one.name);
             },
           ),
-          answer: answerWith(
+          answer: respondWith(
             v3electionpb.decodeCampaignResponse,
             v3electionpb.encodeCampaignResponse,
             ({ leader: key }) => {
@@ -194,7 +198,7 @@ export class Namespace {
       [
         `${election}/Proclaim`,
         {
-          request: answerWith(
+          request: respondWith(
             v3electionpb.decodeProclaimRequest,
             v3electionpb.encodeProclaimRequest,
             (one) => leader(one.leader),
@@ -205,7 +209,7 @@ export class Namespace {
       [
         `${election}/Resign`,
         {
-          request: answerWith(
+          request: respondWith(
             v3electionpb.decodeResignRequest,
             v3electionpb.encodeResignRequest,
             (one) => leader(one.leader),
@@ -216,14 +220,14 @@ export class Namespace {
       ...["Leader", "Observe"].map((name): [string, Passage] => [
         `${election}/${name}`,
         {
-          request: answerWith(
+          request: respondWith(
             v3electionpb.decodeLeaderRequest,
             v3electionpb.encodeLeaderRequest,
             (one) => {
               one.name = this.add(one.name);
             },
           ),
-          answer: answerWith(
+          answer: respondWith(
             v3electionpb.decodeLeaderResponse,
             v3electionpb.encodeLeaderResponse,
             ({ kv }) => strip(kv),
@@ -253,7 +257,7 @@ export class Namespace {
     }
   }
 
-  #txnAnswer(answer: pb.TxnResponse): void {
+  #txnResponse(response: pb.TxnResponse): void {
     const strip = (kv: WithKey | null): void => {
       if (kv !== null) kv.key = this.remove(kv.key);
     };
@@ -262,11 +266,11 @@ export class Namespace {
       responsePut,
       responseDeleteRange,
       responseTxn,
-    } of answer.responses) {
+    } of response.responses) {
       responseRange?.kvs.forEach(strip);
       strip(responsePut?.prevKv ?? null);
       responseDeleteRange?.prevKvs.forEach(strip);
-      if (responseTxn !== null) this.#txnAnswer(responseTxn);
+      if (responseTxn !== null) this.#txnResponse(responseTxn);
     }
   }
 }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
-import { CACHED_ANSWER_MS, MAX_CACHED_RANGES } from "../limits.ts";
+import { CACHED_RESPONSE_MS, MAX_CACHED_RANGES } from "../limits.ts";
 import type { KeyRange } from "./key-range.ts";
 import { RangeCache } from "./range-cache.ts";
 
@@ -52,6 +52,6 @@ test("answers age, and the one that nobody asks for makes room", () => {
   assert.equal(cache.size, MAX_CACHED_RANGES);
   assert.equal(cache.get("old"), null);
   assert.equal(cache.get("used"), ANSWER);
-  time.nowMs = CACHED_ANSWER_MS;
+  time.nowMs = CACHED_RESPONSE_MS;
   assert.equal(cache.get("used"), null);
 });

@@ -4,10 +4,10 @@
  */
 
 import type { Clock } from "@kvorum/base";
-import { CACHED_ANSWER_MS, MAX_CACHED_ANSWER_BYTES, MAX_CACHED_RANGES } from "../limits.ts";
+import { CACHED_RESPONSE_MS, MAX_CACHED_RANGES, MAX_CACHED_RESPONSE_BYTES } from "../limits.ts";
 import { type Interval, intervalOf, type KeyRange, overlap } from "./key-range.ts";
 
-interface Answer extends Interval {
+interface CachedResponse extends Interval {
   readonly bytes: Uint8Array;
   readonly untilMs: number;
 }
@@ -26,7 +26,7 @@ export class RangeCache {
   missesCount = 0;
   readonly #clock: Clock;
   /** In LRU order. */
-  readonly #answers = new Map<string, Answer>();
+  readonly #answers = new Map<string, CachedResponse>();
   readonly #reads = new Set<PendingRead>();
 
   constructor(clock: Clock) {
@@ -39,13 +39,13 @@ export class RangeCache {
 
   /** @param id - identifies identical requests from clients with the same permissions */
   get(id: string): Uint8Array | null {
-    const answer = this.#answers.get(id);
-    if (answer !== undefined) {
+    const response = this.#answers.get(id);
+    if (response !== undefined) {
       this.#answers.delete(id);
-      if (answer.untilMs > this.#clock.monotonicMs()) {
-        this.#answers.set(id, answer);
+      if (response.untilMs > this.#clock.monotonicMs()) {
+        this.#answers.set(id, response);
         this.hitsCount++;
-        return answer.bytes;
+        return response.bytes;
       }
     }
     this.missesCount++;
@@ -62,14 +62,14 @@ export class RangeCache {
   /** @param bytes - the response; null if the read failed */
   finish(read: PendingRead, bytes: Uint8Array | null): void {
     this.#reads.delete(read);
-    if (bytes === null || read.isOutdated || bytes.length > MAX_CACHED_ANSWER_BYTES) return;
+    if (bytes === null || read.isOutdated || bytes.length > MAX_CACHED_RESPONSE_BYTES) return;
     const { id, start, end } = read;
     this.#answers.delete(id);
     this.#answers.set(id, {
       start,
       end,
       bytes,
-      untilMs: this.#clock.monotonicMs() + CACHED_ANSWER_MS,
+      untilMs: this.#clock.monotonicMs() + CACHED_RESPONSE_MS,
     });
     if (this.#answers.size <= MAX_CACHED_RANGES) return;
     for (const oldest of this.#answers.keys()) {
@@ -84,8 +84,8 @@ export class RangeCache {
   invalidate(range: KeyRange): void {
     if (this.#answers.size === 0 && this.#reads.size === 0) return;
     const written = intervalOf(range);
-    for (const [id, answer] of this.#answers) {
-      if (overlap(answer, written)) this.#answers.delete(id);
+    for (const [id, response] of this.#answers) {
+      if (overlap(response, written)) this.#answers.delete(id);
     }
     for (const read of this.#reads) if (overlap(read, written)) read.isOutdated = true;
   }

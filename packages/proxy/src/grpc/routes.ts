@@ -55,10 +55,10 @@ export function registerOthers(
     routes.unary(path, (view, call) => {
       const request = passage === undefined ? view.slice() : passage.request(view.slice());
       answering(call, async () => {
-        const answer = await upstream.unary(method, request, call).finally(() => {
+        const response = await upstream.unary(method, request, call).finally(() => {
           if (isChanging) changed();
         });
-        call.respond(passage === undefined ? answer : passage.answer(answer));
+        call.respond(passage === undefined ? response : passage.answer(response));
       });
     });
   }

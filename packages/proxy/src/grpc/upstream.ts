@@ -61,7 +61,7 @@ export class Upstream {
     method: RawMethod,
     request: Uint8Array,
     call: StreamCall,
-    change: (answer: Uint8Array) => Uint8Array = (answer) => answer,
+    change: (response: Uint8Array) => Uint8Array = (response) => response,
   ): Promise<void> {
     const canceled = new AbortController();
     call.onCancel(() => canceled.abort());
@@ -80,8 +80,8 @@ export class Upstream {
     try {
       stream.send(request as never);
       stream.halfClose();
-      for await (const answer of stream) {
-        if (call.send(change(answer)) || !call.isOpen) continue;
+      for await (const response of stream) {
+        if (call.send(change(response)) || !call.isOpen) continue;
         await new Promise<void>((resolve) => {
           wake = resolve;
         });

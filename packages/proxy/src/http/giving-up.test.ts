@@ -46,10 +46,10 @@ test("HttpForwarding keeps a member whose answer a client does not wait for", as
   });
   t.after(() => forwarding.close());
   let handled: Promise<void> | null = null;
-  const door = createHttpServer((request, response) => {
+  const listeners = createHttpServer((request, response) => {
     handled = forwarding.handle(request, response);
   });
-  const client = get(`http://127.0.0.1:${await listening(t, door)}/v2/keys/a`);
+  const client = get(`http://127.0.0.1:${await listening(t, listeners)}/v2/keys/a`);
   client.on("error", () => {});
   // The request has come, so the member is known to be there.
   await once(await member.taken, "data");
@@ -66,14 +66,14 @@ test("GrpcTunnel keeps a member that a client does not wait for", async (t) => {
   const isDone = new Promise<void>((resolve) => {
     done = resolve;
   });
-  const door = createServer((socket) => {
+  const listeners = createServer((socket) => {
     socket.on("error", () => {});
     tunnel.accept(socket, null);
     // Once its connection to the member has closed too, the tunnel has judged the member, and ends
     // the client's again.
     socket.on("close", () => t.mock.method(socket, "destroy", () => done()));
   });
-  const client = connect(await listening(t, door), "127.0.0.1");
+  const client = connect(await listening(t, listeners), "127.0.0.1");
   const taken = await member.taken;
   await once(taken, "data");
   client.resetAndDestroy();
@@ -89,8 +89,8 @@ test("GrpcTunnel keeps a member that refuses it for want of a certificate", asyn
   });
   const { endpoints, failed } = endpointsOf(`https://127.0.0.1:${await listening(t, member)}`);
   const tunnel = new GrpcTunnel({ endpoints, tls: () => ({}), dialTimeoutMs: 0 });
-  const door = createServer((socket) => tunnel.accept(socket, null));
-  const client = connect(await listening(t, door), "127.0.0.1");
+  const listeners = createServer((socket) => tunnel.accept(socket, null));
+  const client = connect(await listening(t, listeners), "127.0.0.1");
   client.resume();
   await once(client, "close");
   assert.deepEqual(failed, []);

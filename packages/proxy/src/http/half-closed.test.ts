@@ -4,7 +4,7 @@ import { createServer as createHttpServer, type ServerResponse } from "node:http
 import { type AddressInfo, connect, createServer } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
-import { answerHalfClosed } from "./half-closed.ts";
+import { respondAfterHalfClose } from "./half-closed.ts";
 
 test("a client that says no more gets the answer to a write, and no endless one", async (t) => {
   const waiting: ServerResponse[] = [];
@@ -12,19 +12,19 @@ test("a client that says no more gets the answer to a write, and no endless one"
     if (request.method === "PUT") waiting.push(response);
     else response.writeHead(200).flushHeaders();
   });
-  answerHalfClosed(server);
+  respondAfterHalfClose(server);
   // As a proxy's door hands them over.
-  const door = createServer((socket) => void server.emit("connection", socket));
-  door.listen(0, "127.0.0.1");
-  await once(door, "listening");
-  t.after(() => door.close());
-  const { port } = door.address() as AddressInfo;
+  const listeners = createServer((socket) => void server.emit("connection", socket));
+  listeners.listen(0, "127.0.0.1");
+  await once(listeners, "listening");
+  t.after(() => listeners.close());
+  const { port } = listeners.address() as AddressInfo;
   const ask = (request: string): Promise<string> => {
     const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true });
     socket.end(`${request} HTTP/1.1\r\nHost: a\r\n\r\n`);
-    const answer = text(socket);
-    void answer.finally(() => socket.destroy());
-    return answer;
+    const response = text(socket);
+    void response.finally(() => socket.destroy());
+    return response;
   };
   const written = ask("PUT /v2/keys/a?value=1");
   while (waiting.length === 0) await once(server, "request");

@@ -11,7 +11,7 @@ import { allowHttpHalfOpen } from "@kvorum/base/node-internals";
 const waitingRequest =
   /\/v2\/.*[?&]wait=|\/v3\/(watch|lock\/lock|lease\/keepalive|election\/(campaign|observe))\b/;
 
-export function answerHalfClosed(server: Server): void {
+export function respondAfterHalfClose(server: Server): void {
   allowHttpHalfOpen(server);
   server.on("connection", (socket: Socket) => {
     socket.allowHalfOpen = true;

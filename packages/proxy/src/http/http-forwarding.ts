@@ -65,9 +65,9 @@ export class HttpForwarding {
     }
     if (response.destroyed) return;
     for (const url of urls) {
-      const isAnswered = await this.#send(url, { request, response, body });
+      const hasResponded = await this.#send(url, { request, response, body });
       // A client disconnect does not mean that the member has failed.
-      if (isAnswered || response.destroyed) return;
+      if (hasResponded || response.destroyed) return;
       endpoints.fail(url);
       metrics.dropped(method, "failed_sending_request");
     }

@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { TlsPaths, TlsSettings } from "@kvorum/net";
 import { EXPOSITION_CONTENT_TYPE, type Logger, type MetricsRegistry } from "@kvorum/telemetry";
 import { GrpcTunnel } from "./grpc-tunnel.ts";
-import { answerHalfClosed } from "./half-closed.ts";
+import { respondAfterHalfClose } from "./half-closed.ts";
 import { answer, type ForwardingTimeouts, HttpForwarding } from "./http-forwarding.ts";
 import { MAX_CONNECTIONS } from "./limits.ts";
 import { MemberEndpoints, type MemberRequests } from "./member-endpoints.ts";
@@ -83,7 +83,7 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
     } else if (settings.mode === "readonly" && request.method !== "GET") {
       response.writeHead(501, { "Content-Length": 0 }).end();
     } else if (path === "/v2/config/local/proxy") {
-      answerEndpoints(request, response, endpoints.all);
+      respondEndpoints(request, response, endpoints.all);
     } else {
       forwarding.handle(request, response).catch((error: unknown) => {
         log.debug("a request could not be read", { error: String(error) });
@@ -91,7 +91,7 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
       });
     }
   });
-  answerHalfClosed(server);
+  respondAfterHalfClose(server);
   await endpoints.start();
   listeners.serve({ http2: tunnel, http: server });
   log.info("ready to proxy client requests", { mode: settings.mode, endpoints: endpoints.all });
@@ -122,7 +122,7 @@ function tunnelTls(tls: () => MemberTls, log: Logger): () => TlsSettings {
   return () => tls().anonymous;
 }
 
-function answerEndpoints(
+function respondEndpoints(
   request: IncomingMessage,
   response: ServerResponse,
   endpoints: readonly string[],

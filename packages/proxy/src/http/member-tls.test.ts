@@ -6,7 +6,7 @@ import type { AddressInfo, Server } from "node:net";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import type { TLSSocket } from "node:tls";
-import { OpensslAuthority, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { HttpForwarding } from "./http-forwarding.ts";
 import type { MemberEndpoints } from "./member-endpoints.ts";
 import { memberTls } from "./member-tls.ts";
@@ -21,7 +21,7 @@ test("a proxy shows the certificate that its files have now, and an old one whil
   skip: skipWithout("openssl"),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "proxy-renewal" });
-  const authority = new OpensslAuthority(directory.path);
+  const authority = new OpensslCa(directory.path);
   const issue = (name: string) =>
     authority.issue({ name, commonName: name, alternativeNames: "IP:127.0.0.1" });
   const [used, renewed] = [issue("first"), issue("second")];
@@ -45,8 +45,8 @@ test("a proxy shows the certificate that its files have now, and an old one whil
   const port = await listen(proxy);
   const shown = (): Promise<string> =>
     new Promise((resolve, reject) => {
-      const sent = request({ host: "127.0.0.1", port }, (answer) => {
-        text(answer).then(resolve, reject);
+      const sent = request({ host: "127.0.0.1", port }, (response) => {
+        text(response).then(resolve, reject);
       });
       sent.on("error", reject);
       sent.end();
@@ -70,7 +70,7 @@ test("connections share what was read of the files until these change", {
   skip: skipWithout("openssl"),
 }, () => {
   using directory = TemporaryDirectory.create({ name: "proxy-context" });
-  const authority = new OpensslAuthority(directory.path);
+  const authority = new OpensslCa(directory.path);
   const issue = (name: string) =>
     authority.issue({ name, commonName: name, alternativeNames: "IP:127.0.0.1" });
   const [used, renewed] = [issue("first"), issue("second")];

@@ -42,9 +42,9 @@ export class ProxyMetrics {
     this.#requests.child(method).increment();
   }
 
-  handled(method: string, answer: { readonly status: number; readonly seconds: number }): void {
-    this.#handled.child(method, String(answer.status)).increment();
-    this.#durations.child(method).observe(answer.seconds);
+  handled(method: string, response: { readonly status: number; readonly seconds: number }): void {
+    this.#handled.child(method, String(response.status)).increment();
+    this.#durations.child(method).observe(response.seconds);
   }
 
   dropped(method: string, reason: DropReason): void {

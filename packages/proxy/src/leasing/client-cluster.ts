@@ -28,11 +28,11 @@ export class ClientCluster implements LeasingCluster {
     this.#namespace = options.namespace;
   }
 
-  async kv<Request, Answer>(
-    method: Method<Request, Answer>,
+  async kv<Request, Response>(
+    method: Method<Request, Response>,
     request: Init<Request>,
     call: CallContext | null,
-  ): Promise<Answer> {
+  ): Promise<Response> {
     return method.decode(await this.#kv.send(method, method.encode(request), call));
   }
 

@@ -34,14 +34,17 @@ export function writtenKeys(operations: readonly pb.RequestOp[]): WrittenKeys {
 /** Returns the writes that were applied, in order. */
 export function changesOf(
   operations: readonly pb.RequestOp[],
-  answers: readonly pb.ResponseOp[],
+  responses: readonly pb.ResponseOp[],
 ): readonly KeyChange[] {
   return operations.flatMap(({ requestPut, requestDeleteRange, requestTxn }, i) => {
     if (requestPut !== null) return [{ name: bytesToLatin1(requestPut.key), put: requestPut }];
     if (requestDeleteRange !== null) return [{ deleted: intervalOf(requestDeleteRange) }];
-    const answer = answers[i]?.responseTxn ?? null;
-    if (requestTxn === null || answer === null) return [];
-    return changesOf(answer.succeeded ? requestTxn.success : requestTxn.failure, answer.responses);
+    const response = responses[i]?.responseTxn ?? null;
+    if (requestTxn === null || response === null) return [];
+    return changesOf(
+      response.succeeded ? requestTxn.success : requestTxn.failure,
+      response.responses,
+    );
   });
 }
 

@@ -19,11 +19,11 @@ export interface LeasingCluster {
    * @param call - the client call whose permissions and deadline apply; null for the proxy's own
    * @throws ClientError
    */
-  kv<Request, Answer>(
-    method: Method<Request, Answer>,
+  kv<Request, Response>(
+    method: Method<Request, Response>,
     request: Init<Request>,
     call: CallContext | null,
-  ): Promise<Answer>;
+  ): Promise<Response>;
   /** @throws ClientError */
   grantLease(ttlSeconds: number): Promise<{ readonly id: bigint; readonly ttlSeconds: number }>;
   /**

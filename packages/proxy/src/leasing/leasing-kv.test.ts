@@ -9,8 +9,8 @@ import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { Logger } from "@kvorum/telemetry";
 import { LeasingKv } from "./leasing-kv.ts";
 import {
+  callWithRetry,
   keyBytes,
-  patientCall,
   SimulatedCluster,
   SimulatedLink,
 } from "./testing/simulated-cluster.ts";
@@ -45,13 +45,13 @@ function startProxy(cluster: SimulatedCluster, speed = 1, token?: string): Proxy
   });
   leasing.start();
   const call = async (path: string, bytes: Uint8Array): Promise<Uint8Array> =>
-    await leasing.call(path, bytes, patientCall(token));
+    await leasing.call(path, bytes, callWithRetry(token));
   return {
     leasing,
     link,
     get: async (key, more = {}) => {
       const bytes = pb.encodeRangeRequest({ key: keyBytes(key), ...more });
-      const recalled = leasing.recall(pb.decodeRangeRequest(bytes), patientCall(token));
+      const recalled = leasing.recall(pb.decodeRangeRequest(bytes), callWithRetry(token));
       return pb.decodeRangeResponse(recalled ?? (await call(kv.range.path, bytes)));
     },
     put: async (key, value, more = {}) => {
@@ -113,25 +113,25 @@ test("an owner answers alone until its lease may have ended, and others wait for
     assert.deepEqual(records(), [`${PREFIX}a`]);
     one.link.isCut = true;
     const recalled = async (): Promise<boolean> => {
-      const before = one.leasing.answersCount;
+      const before = one.leasing.respondsWithCount;
       const lastMs = time.monotonicMs();
-      const answer = one.get("a").catch(() => null);
-      await Promise.race([answer, pause(time, 1)]);
+      const response = one.get("a").catch(() => null);
+      await Promise.race([response, pause(time, 1)]);
       assert.ok(time.monotonicMs() - lastMs <= 1);
-      return one.leasing.answersCount > before;
+      return one.leasing.respondsWithCount > before;
     };
     assert.ok(await recalled());
     let writtenMs = 0;
     const write = two.put("a", "2").then(() => {
       writtenMs = time.monotonicMs();
     });
-    let answeredMs = 0;
+    let respondedMs = 0;
     while (writtenMs === 0) {
-      if (await recalled()) answeredMs = time.monotonicMs();
+      if (await recalled()) respondedMs = time.monotonicMs();
       await pause(time, 500);
     }
     await write;
-    assert.ok(answeredMs > 40_000 && writtenMs > answeredMs, `${answeredMs} ${writtenMs}`);
+    assert.ok(respondedMs > 40_000 && writtenMs > respondedMs, `${respondedMs} ${writtenMs}`);
     one.link.isCut = false;
     const { kvs } = await one.get("a");
     assert.equal(bytesToUtf8(kvs[0]!.value), "2");
@@ -162,7 +162,7 @@ test("clients with a name read from the cluster, and own nothing", async () => {
     await pause(time, START_MS);
     await named.put("a", "1");
     for (let i = 0; i < 3; i++) await named.get("a");
-    assert.deepEqual([records(), named.leasing.answersCount], [[], 0]);
+    assert.deepEqual([records(), named.leasing.respondsWithCount], [[], 0]);
     await named.leasing.close();
   });
 });
@@ -273,8 +273,8 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
             break;
           }
           default: {
-            const answer = await proxy.get(key);
-            check(first, answer.header, [[key, answer]]);
+            const response = await proxy.get(key);
+            check(first, response.header, [[key, response]]);
           }
         }
       } catch (error) {
@@ -308,7 +308,7 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
   const left = cluster.names().filter((name) => name.startsWith(PREFIX));
   assert.deepEqual(left, [], "records outlive their proxies");
   return {
-    recalled: proxies.reduce((sum, { leasing }) => sum + leasing.answersCount, 0),
+    recalled: proxies.reduce((sum, { leasing }) => sum + leasing.respondsWithCount, 0),
     lostWrites,
   };
 }

@@ -11,15 +11,15 @@ import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import type { Logger } from "@kvorum/telemetry";
 import type { KvService } from "../grpc/kv-service.ts";
 import { tokenOf } from "../grpc/upstream.ts";
-import { GivenUpKeys } from "./given-up-keys.ts";
 import { changesOf, type WrittenKeys, writtenKeys } from "./key-changes.ts";
 import { type LeasingCluster, REPEATABLE_TXN } from "./leasing-cluster.ts";
-import { answerRange, answerTxn, asksForKey, type KnownKey } from "./owned-answers.ts";
 import { OwnedKeys, type PendingRead } from "./owned-keys.ts";
+import { type KnownKey, requestsKey, respondToRange, respondToTxn } from "./owned-responses.ts";
 import { OwnerSession } from "./owner-session.ts";
 import { OwnershipRecords } from "./ownership-records.ts";
+import { OwnershipRevocation } from "./ownership-revocation.ts";
 import { RecordListener } from "./record-listener.ts";
-import { RightOfWay } from "./right-of-way.ts";
+import { GivenUpKeys } from "./released-keys.ts";
 
 /** The PUT event type. The only other type is DELETE. */
 const PUT = 0;
@@ -39,8 +39,8 @@ export interface LeasingKvOptions {
  */
 interface Write {
   readonly operations: readonly pb.RequestOp[];
-  readonly encodeAnswer: (
-    answers: readonly pb.ResponseOp[],
+  readonly encodeResponse: (
+    responses: readonly pb.ResponseOp[],
     header: pb.ResponseHeader | null,
   ) => Uint8Array;
 }
@@ -51,13 +51,13 @@ interface Found extends KnownKey {
 
 export class LeasingKv implements KvService {
   /** The number of responses served without calling the cluster. */
-  answersCount = 0;
+  respondsWithCount = 0;
   readonly #options: LeasingKvOptions;
   readonly #records: OwnershipRecords;
   readonly #session: OwnerSession;
   readonly #keys: OwnedKeys;
   readonly #givenUp: GivenUpKeys;
-  readonly #rightOfWay: RightOfWay;
+  readonly #rightOfWay: OwnershipRevocation;
   readonly #listener: RecordListener;
   /**
    * The header of the latest revision seen. The cached state of owned keys is valid at that
@@ -89,7 +89,7 @@ export class LeasingKv implements KvService {
       },
       onRenewed: () => this.#checkRights(),
     });
-    this.#rightOfWay = new RightOfWay({
+    this.#rightOfWay = new OwnershipRevocation({
       cluster,
       timers,
       records: this.#records,
@@ -122,12 +122,12 @@ export class LeasingKv implements KvService {
   }
 
   recall(request: pb.RangeRequest, call: CallContext): Uint8Array | null {
-    if (!this.#mayRecall(call) || !asksForKey(request)) return null;
+    if (!this.#mayRecall(call) || !requestsKey(request)) return null;
     const known = this.#keys.find(bytesToLatin1(request.key));
     if (known === null) return null;
-    this.answersCount++;
-    const answer = pb.encodeRangeResponse(answerRange(request, known, null));
-    return concatBytes([this.#encodedHeader, answer]);
+    this.respondsWithCount++;
+    const response = pb.encodeRangeResponse(respondToRange(request, known, null));
+    return concatBytes([this.#encodedHeader, response]);
   }
 
   async call(path: string, request: Uint8Array, call: UnaryCall): Promise<Uint8Array> {
@@ -136,16 +136,16 @@ export class LeasingKv implements KvService {
         return await this.#range(request, call);
       case kv.put.path: {
         const operation = { ...pb.createRequestOp(), requestPut: pb.decodePutRequest(request) };
-        const encodeAnswer: Write["encodeAnswer"] = ([answer], header) =>
-          pb.encodePutResponse({ ...answer!.responsePut, header });
-        return await this.#write({ operations: [operation], encodeAnswer }, call);
+        const encodeResponse: Write["encodeResponse"] = ([response], header) =>
+          pb.encodePutResponse({ ...response!.responsePut, header });
+        return await this.#write({ operations: [operation], encodeResponse }, call);
       }
       case kv.deleteRange.path: {
         const requestDeleteRange = pb.decodeDeleteRangeRequest(request);
         const operation = { ...pb.createRequestOp(), requestDeleteRange };
-        const encodeAnswer: Write["encodeAnswer"] = ([answer], header) =>
-          pb.encodeDeleteRangeResponse({ ...answer!.responseDeleteRange, header });
-        return await this.#write({ operations: [operation], encodeAnswer }, call);
+        const encodeResponse: Write["encodeResponse"] = ([response], header) =>
+          pb.encodeDeleteRangeResponse({ ...response!.responseDeleteRange, header });
+        return await this.#write({ operations: [operation], encodeResponse }, call);
       }
       case kv.txn.path:
         return await this.#txn(request, call);
@@ -155,10 +155,10 @@ export class LeasingKv implements KvService {
   }
 
   async #pass(path: string, request: Uint8Array, call: UnaryCall): Promise<Uint8Array> {
-    const answer = await this.#options.direct.call(path, request, call);
+    const response = await this.#options.direct.call(path, request, call);
     // The header is the same field in every response.
-    this.#see(pb.decodeCompactionResponse(answer).header);
-    return answer;
+    this.#see(pb.decodeCompactionResponse(response).header);
+    return response;
   }
 
   #see(header: pb.ResponseHeader | null): void {
@@ -178,7 +178,7 @@ export class LeasingKv implements KvService {
   async #range(bytes: Uint8Array, call: UnaryCall): Promise<Uint8Array> {
     const request = pb.decodeRangeRequest(bytes);
     const name = bytesToLatin1(request.key);
-    const isOwnable = !request.serializable && this.#mayRecall(call) && asksForKey(request);
+    const isOwnable = !request.serializable && this.#mayRecall(call) && requestsKey(request);
     const isOwned = this.#keys.recordOf(name) !== null;
     const mayOwn =
       this.#listener.isListening &&
@@ -191,7 +191,7 @@ export class LeasingKv implements KvService {
         const found = await (isOwned ? this.#refresh : this.#acquire)(read, request.key, call);
         if (found !== null) {
           this.#see(found.header);
-          return pb.encodeRangeResponse(answerRange(request, found, found.header ?? {}));
+          return pb.encodeRangeResponse(respondToRange(request, found, found.header ?? {}));
         }
       } finally {
         this.#keys.finishRead(read);
@@ -223,11 +223,11 @@ export class LeasingKv implements KvService {
     const lease = this.#session.lease!;
     const request = this.#records.acquire(key, lease);
     try {
-      const answer = await this.#options.cluster.kv(REPEATABLE_TXN, request, call);
-      const { kv: found, ownership } = this.#records.readAcquired(answer, lease);
+      const response = await this.#options.cluster.kv(REPEATABLE_TXN, request, call);
+      const { kv: found, ownership } = this.#records.readAcquired(response, lease);
       if (ownership === null) this.#keys.decline(read.name);
       else if (lease === this.#session.lease) this.#keys.own(read, ownership, found);
-      return { header: answer.header, kv: found };
+      return { header: response.header, kv: found };
     } catch (error) {
       const isRefused = error instanceof ClientError && error.outcome === "did not happen";
       if (!isRefused || !call.isOpen) throw error;
@@ -248,11 +248,11 @@ export class LeasingKv implements KvService {
         foundCount++;
         return this.#keys.find(name);
       };
-      const answer = answerTxn(requestTxn, find, this.#header);
+      const response = respondToTxn(requestTxn, find, this.#header);
       // A transaction without keys queries the cluster's current revision, so forward it.
-      if (answer !== null && foundCount > 0) {
-        this.answersCount++;
-        return pb.encodeTxnResponse(answer);
+      if (response !== null && foundCount > 0) {
+        this.respondsWithCount++;
+        return pb.encodeTxnResponse(response);
       }
     }
     // Nested transactions count together towards the cluster's operation limit, so avoid nesting if
@@ -263,18 +263,18 @@ export class LeasingKv implements KvService {
     if (names.size === 0 && ranges.length === 0) {
       return await this.#pass(kv.txn.path, bytes, call);
     }
-    const encodeAnswer: Write["encodeAnswer"] = (responses, header) =>
+    const encodeResponse: Write["encodeResponse"] = (responses, header) =>
       isPlain
         ? pb.encodeTxnResponse({ header, succeeded: true, responses })
         : pb.encodeTxnResponse({ ...responses[0]!.responseTxn, header });
-    return await this.#write({ operations, encodeAnswer }, call);
+    return await this.#write({ operations, encodeResponse }, call);
   }
 
-  async #write({ operations, encodeAnswer }: Write, call: UnaryCall): Promise<Uint8Array> {
+  async #write({ operations, encodeResponse }: Write, call: UnaryCall): Promise<Uint8Array> {
     const written = writtenKeys(operations);
     for (let tries = 0; ; tries++) {
       const { succeeded, responses, header } = await this.#tryWrite(operations, written, call);
-      if (succeeded) return encodeAnswer(responses, header);
+      if (succeeded) return encodeResponse(responses, header);
       await this.#rightOfWay.ask(written, tries, call);
       if (!call.isOpen) throw new Error("nobody waits for the answer");
     }
@@ -301,11 +301,11 @@ export class LeasingKv implements KvService {
     let done: Parameters<OwnedKeys["finishWrite"]>[1] = null;
     try {
       const request = { compare, success: operations };
-      const answer = await this.#options.cluster.kv(kv.txn, request, call);
-      this.#see(answer.header);
-      const changes = answer.succeeded ? changesOf(operations, answer.responses) : [];
-      done = { changes, revision: answer.header?.revision ?? 0 };
-      return answer;
+      const response = await this.#options.cluster.kv(kv.txn, request, call);
+      this.#see(response.header);
+      const changes = response.succeeded ? changesOf(operations, response.responses) : [];
+      done = { changes, revision: response.header?.revision ?? 0 };
+      return response;
     } catch (error) {
       const isCertain = error instanceof ClientError && error.outcome === "did not happen";
       if (isCertain) done = { changes: [], revision: 0 };

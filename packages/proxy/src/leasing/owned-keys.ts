@@ -17,7 +17,7 @@ import {
   OWNED_KEY_OVERHEAD_BYTES,
 } from "../limits.ts";
 import { changedKey, type KeyChange, type WrittenKeys } from "./key-changes.ts";
-import type { KnownKey } from "./owned-answers.ts";
+import type { KnownKey } from "./owned-responses.ts";
 import type { Ownership } from "./ownership-records.ts";
 
 type KeyValue = mvccpb.KeyValue;

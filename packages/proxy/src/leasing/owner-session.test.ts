@@ -10,12 +10,12 @@ const LIFE_MS = OWNER_LEASE_SECONDS * 1000;
 
 function start() {
   const time = new FakeTime();
-  const state = { granted: 0n, revoked: [] as bigint[], lostCount: 0, answerMs: 0, ttl: 60 };
-  const answered = async <Answer>(answer: () => Answer): Promise<Answer> => {
+  const state = { granted: 0n, revoked: [] as bigint[], lostCount: 0, responseMs: 0, ttl: 60 };
+  const answered = async <Response>(respond: () => Response): Promise<Response> => {
     await new Promise<void>((resolve) => {
-      time.after(state.answerMs, resolve);
+      time.after(state.responseMs, resolve);
     });
-    return answer();
+    return respond();
   };
   const session = new OwnerSession({
     clock: time,
@@ -50,8 +50,8 @@ test("a lease is trusted for less than its life, counted from before the questio
   const { time, state, session } = start();
   await time.advanceSettled(0);
   assert.ok(session.isAlive);
-  state.answerMs = 15_000;
-  await time.advanceSettled(LIFE_MS / 3 + state.answerMs);
+  state.responseMs = 15_000;
+  await time.advanceSettled(LIFE_MS / 3 + state.responseMs);
   state.ttl = -1;
   // The last renewal that was answered left after a third.
   const endMs = LIFE_MS / 3 + LIFE_MS * 0.9;
@@ -61,7 +61,7 @@ test("a lease is trusted for less than its life, counted from before the questio
   assert.ok(!session.isAlive);
   assert.equal(state.lostCount, 0, "it may still be there");
   state.ttl = 60;
-  await time.advanceSettled(2 * state.answerMs + OWNER_RETRY_MS);
+  await time.advanceSettled(2 * state.responseMs + OWNER_RETRY_MS);
   assert.ok(session.isAlive, "it was");
   time.wallStartMs += LIFE_MS;
   assert.ok(!session.isAlive, "the machine has slept");

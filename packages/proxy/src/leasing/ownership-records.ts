@@ -198,13 +198,15 @@ export class OwnershipRecords {
     };
   }
 
-  readRevoked(names: readonly string[], answer: pb.TxnResponse, ownLease: bigint | null): Owners {
-    const asked = names.filter((_, i) => answer.responses[i]?.responseTxn?.succeeded === true);
-    const kvs = answer.responses.flatMap(
+  readRevoked(names: readonly string[], response: pb.TxnResponse, ownLease: bigint | null): Owners {
+    const requested = names.filter(
+      (_, i) => response.responses[i]?.responseTxn?.succeeded === true,
+    );
+    const kvs = response.responses.flatMap(
       ({ responseTxn }) => responseTxn?.responses[0]?.responseRange?.kvs ?? [],
     );
     const { others, own } = this.readList({ ...pb.createRangeResponse(), kvs }, ownLease);
-    return { others: [...asked, ...others], own };
+    return { others: [...requested, ...others], own };
   }
 
   /** Builds a transaction that deletes exactly these records of this proxy, and no newer ones. */

@@ -42,14 +42,14 @@ export class RecordListener {
   /** Listens until close(). */
   async run(): Promise<void> {
     const { timers, log, onGap } = this.#options;
-    let told = "";
+    let reported = "";
     while (!this.#isClosed) {
-      const refusal = await this.#listen();
+      const rejection = await this.#listen();
       this.#isListening = false;
       // Without an error, the next watch resumes where this one stopped.
-      if (refusal !== null && !this.#isClosed) {
-        if (told !== refusal) log.warn("keys cannot be owned", { error: refusal });
-        told = refusal;
+      if (rejection !== null && !this.#isClosed) {
+        if (reported !== rejection) log.warn("keys cannot be owned", { error: rejection });
+        reported = rejection;
         const hadBegun = this.#nextRevision > 0;
         this.#nextRevision = 0;
         if (hadBegun) await onGap();

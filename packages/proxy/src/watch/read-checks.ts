@@ -31,7 +31,7 @@ interface Round {
   readonly answer: Promise<Verdict>;
 }
 
-const refusals: ReadonlySet<ClientErrorCode> = new Set([
+const rejections: ReadonlySet<ClientErrorCode> = new Set([
   ...(["PermissionDenied", "UserEmpty", "UserNotFound"] as const),
   ...(["InvalidAuthToken", "AuthOldRevision"] as const),
 ]);
@@ -78,7 +78,7 @@ export class ReadChecks {
       return { kind: "permitted" };
     } catch (error) {
       if (!(error instanceof ClientError)) throw error;
-      if (!refusals.has(error.code)) return { kind: "unknown" };
+      if (!rejections.has(error.code)) return { kind: "unknown" };
       return { kind: "refused", reason: statusText(error.status, error.description) };
     }
   }

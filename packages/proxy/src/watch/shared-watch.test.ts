@@ -34,8 +34,8 @@ class ScriptedWatch implements Watch {
 
   async *[Symbol.asyncIterator](): AsyncIterator<WatchResponse> {
     while (!this.isCanceled) {
-      const answer = this.#answers.shift();
-      if (answer !== undefined) yield answer;
+      const response = this.#answers.shift();
+      if (response !== undefined) yield response;
       else {
         await new Promise<void>((resolve) => {
           this.#wake = resolve;

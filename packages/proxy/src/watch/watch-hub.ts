@@ -17,7 +17,7 @@ import {
 } from "@kvorum/client";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import type { Namespace } from "../grpc/namespace.ts";
-import { CATCH_UP_CHECK_MS, LEADER_PATIENCE_MS } from "../limits.ts";
+import { CATCH_UP_CHECK_MS, LEADER_WAIT_MS } from "../limits.ts";
 import { ReadChecks, type Verdict } from "./read-checks.ts";
 import { SharedWatch, type SharedWatcher } from "./shared-watch.ts";
 
@@ -103,17 +103,17 @@ export class WatchHub {
   add(watcher: HubWatcher, keys: WatchedKeys, caller: WatchCaller): () => void {
     const callerId = callerIdOf(caller);
     const end = `${keys.key.length} ${bytesToLatin1(keys.key)}${bytesToLatin1(keys.rangeEnd)}`;
-    const asked = { id: `${callerId}\n${keys.prevKv} ${end}`, keys, caller, callerId };
+    const requested = { id: `${callerId}\n${keys.prevKv} ${end}`, keys, caller, callerId };
     this.watchersCount++;
     let isIn = true;
-    if (watcher.isCreated || this.#find(asked.id, watcher) === undefined) {
-      this.#place(watcher, asked);
+    if (watcher.isCreated || this.#find(requested.id, watcher) === undefined) {
+      this.#place(watcher, requested);
     } else {
-      void this.#check(asked).then((verdict) => {
+      void this.#check(requested).then((verdict) => {
         if (!isIn || this.#isClosed) return;
         if (verdict.kind === "refused") watcher.canceled(refusal(verdict.reason));
-        else if (verdict.kind === "permitted") this.#place(watcher, asked);
-        else this.#placeUnchecked(watcher, asked, verdict);
+        else if (verdict.kind === "permitted") this.#place(watcher, requested);
+        else this.#placeUnchecked(watcher, requested, verdict);
       });
     }
     return () => {
@@ -121,7 +121,7 @@ export class WatchHub {
       isIn = false;
       this.watchersCount--;
       // The watcher may have moved to another shared watch.
-      for (const one of [...(this.#groups.get(asked.id) ?? [])]) {
+      for (const one of [...(this.#groups.get(requested.id) ?? [])]) {
         if (one.watchers.has(watcher)) one.remove(watcher);
       }
     };
@@ -148,18 +148,18 @@ export class WatchHub {
     return fitting.find((watch) => watch.isCurrent) ?? fitting[0];
   }
 
-  #place(watcher: HubWatcher, asked: Asked): void {
-    (this.#find(asked.id, watcher) ?? this.#open(asked, watcher.nextRevision)).add(watcher);
+  #place(watcher: HubWatcher, requested: Asked): void {
+    (this.#find(requested.id, watcher) ?? this.#open(requested, watcher.nextRevision)).add(watcher);
   }
 
   /**
    * Adds the watcher to a watch that is opened after all watchers sharing `verdict` have arrived,
    * so that the cluster checks their permission.
    */
-  #placeUnchecked(watcher: HubWatcher, asked: Asked, verdict: Verdict): void {
+  #placeUnchecked(watcher: HubWatcher, requested: Asked, verdict: Verdict): void {
     let watch = this.#unanswered.get(verdict);
     if (watch === undefined || !watch.canTake(watcher.nextRevision)) {
-      watch = this.#open(asked, watcher.nextRevision);
+      watch = this.#open(requested, watcher.nextRevision);
       this.#unanswered.set(verdict, watch);
     }
     watch.add(watcher);
@@ -222,7 +222,7 @@ export class WatchHub {
     if (connection === undefined) {
       const options = {
         requireLeader: caller.requireLeader,
-        waitsForLeader: LEADER_PATIENCE_MS,
+        waitsForLeader: LEADER_WAIT_MS,
         yieldsCreation: true,
         checksProgress: true,
       };

@@ -116,11 +116,11 @@ class WatchStream {
     const isLeast = header !== null && header.revision < (this.#askedHeader?.revision ?? Infinity);
     if (this.#asked.delete(watcher) && isLeast) this.#askedHeader = header;
     if (this.#asked.size > 0) return;
-    const answer = { header: this.#askedHeader, watchId: ALL_WATCHES };
+    const response = { header: this.#askedHeader, watchId: ALL_WATCHES };
     this.#asked = null;
     this.#askedHeader = null;
-    if (answer.header === null || !this.#call.isOpen) return;
-    this.#call.send(pb.encodeWatchResponse({ ...pb.createWatchResponse(), ...answer }));
+    if (response.header === null || !this.#call.isOpen) return;
+    this.#call.send(pb.encodeWatchResponse({ ...pb.createWatchResponse(), ...response }));
   }
 
   #receive({ createRequest, cancelRequest, progressRequest }: pb.WatchRequest): void {
@@ -139,8 +139,8 @@ class WatchStream {
       const cancelReason = this.#watchers.has(id)
         ? "mvcc: duplicate watch ID provided on the WatchStream"
         : "etcdserver: too many watches on this stream";
-      const refusal = { created: true, canceled: true, watchId: INVALID_WATCH, cancelReason };
-      this.#call.send(pb.encodeWatchResponse({ ...pb.createWatchResponse(), ...refusal }));
+      const rejection = { created: true, canceled: true, watchId: INVALID_WATCH, cancelReason };
+      this.#call.send(pb.encodeWatchResponse({ ...pb.createWatchResponse(), ...rejection }));
       return;
     }
     // The request's bytes are valid only during this call, so copy them.

@@ -73,14 +73,14 @@ export class SimulatedMember {
   machineIndex = 0;
   confState: ConfState;
 
-  constructor(id: bigint, options: MemberOptions, founders: ConfState | null) {
+  constructor(id: bigint, options: MemberOptions, initialMembers: ConfState | null) {
     this.id = id;
     this.options = options;
-    if (founders !== null) {
+    if (initialMembers !== null) {
       // Every founder starts from the same snapshot, as if they had run together before.
       this.durable.applySnapshot({
         data: null,
-        metadata: { confState: founders, index: 2, term: 1 },
+        metadata: { confState: initialMembers, index: 2, term: 1 },
       });
       this.durable.setHardState({ term: 1, vote: 0n, commit: 2 });
     }
@@ -148,8 +148,12 @@ export class Cluster {
     this.#isWhole = scope === "whole";
   }
 
-  add(id: bigint, options: MemberOptions, founders: ConfState | null = null): SimulatedMember {
-    const member = new SimulatedMember(id, options, founders);
+  add(
+    id: bigint,
+    options: MemberOptions,
+    initialMembers: ConfState | null = null,
+  ): SimulatedMember {
+    const member = new SimulatedMember(id, options, initialMembers);
     this.members.push(member);
     return member;
   }

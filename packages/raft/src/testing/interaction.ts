@@ -173,18 +173,18 @@ export class InteractionScript {
 
   run(directive: Directive): string {
     this.#output = "";
-    let refusal: string;
+    let rejection: string;
     try {
-      refusal = this.#handle(directive) ?? "";
+      rejection = this.#handle(directive) ?? "";
     } catch (error) {
-      if (error instanceof ScriptError) refusal = error.message;
+      if (error instanceof ScriptError) rejection = error.message;
       else if (error instanceof AssertionError && this.#isForging) {
         // A forged message may well break an assertion; that is what it is for.
-        refusal = `FATAL ${error.message}`;
+        rejection = `FATAL ${error.message}`;
       } else throw error;
     }
-    if (this.#level === "NONE") return refusal === "" ? "ok" : refusal;
-    const output = this.#output + refusal;
+    if (this.#level === "NONE") return rejection === "" ? "ok" : rejection;
+    const output = this.#output + rejection;
     return output === "" ? "ok" : output;
   }
 
@@ -200,8 +200,8 @@ export class InteractionScript {
   #indented(run: () => string | null): void {
     const outer = this.#output;
     this.#output = "";
-    const refusal = run();
-    const inner = this.#output + (refusal ?? "");
+    const rejection = run();
+    const inner = this.#output + (rejection ?? "");
     this.#output = outer;
     const lines = (inner.endsWith("\n") ? inner.slice(0, -1) : inner).split("\n");
     for (const line of lines) this.#write(`  ${line}\n`);
@@ -359,9 +359,9 @@ export class InteractionScript {
 
   /** Gives a node an input, then checks what must hold. */
   #input(node: ScriptNode, give: (raw: RawNode) => unknown): string | null {
-    const refusal = give(node.node) as StepRefusal | null | undefined;
+    const rejection = give(node.node) as StepRefusal | null | undefined;
     this.#check(node);
-    return refusal ? refusalTexts[refusal] : null;
+    return rejection ? refusalTexts[rejection] : null;
   }
 
   #check(node: ScriptNode): void {
@@ -470,8 +470,8 @@ export class InteractionScript {
     for (const message of messages) {
       this.#write(`${isDropping ? "dropped: " : ""}${renderMessage(message)}\n`);
       if (isDropping) continue;
-      const refusal = this.#input(this.#node(String(id)), (raw) => raw.step(message));
-      if (refusal !== null) this.#write(`${refusal}\n`);
+      const rejection = this.#input(this.#node(String(id)), (raw) => raw.step(message));
+      if (rejection !== null) this.#write(`${rejection}\n`);
     }
     return messages.length;
   }

@@ -66,14 +66,14 @@ class RandomRun {
       stepDownOnRemoval: random.chance(1, 2),
     };
     const foundersCount = 1 + random.below(5);
-    const founders = {
+    const initialMembers = {
       voters: Array.from({ length: foundersCount }, (_, i) => BigInt(i + 1)),
       learners: [],
       votersOutgoing: [],
       learnersNext: [],
       autoLeave: false,
     };
-    for (const id of founders.voters) this.#cluster.add(id, this.#options(), founders);
+    for (const id of initialMembers.voters) this.#cluster.add(id, this.#options(), initialMembers);
   }
 
   #options(): MemberOptions {

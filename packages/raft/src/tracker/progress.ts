@@ -125,8 +125,8 @@ export class Progress {
    * Handles a rejected append whose previous index was `rejected`. `hint` is the best guess at
    * where the logs match. Returns false if the response is stale.
    */
-  maybeDecrease(answer: { readonly rejected: number; readonly hint: number }): boolean {
-    const { rejected, hint } = answer;
+  maybeDecrease(response: { readonly rejected: number; readonly hint: number }): boolean {
+    const { rejected, hint } = response;
     if (this.state === "replicate") {
       if (rejected <= this.match) return false;
       this.next = this.match + 1;

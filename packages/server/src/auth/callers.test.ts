@@ -92,10 +92,10 @@ test("logging in, and a write with a new token, wait for the next leader", async
   };
   const textAfter = async (
     leaderChanges: number,
-    ...asked: Parameters<typeof member.call>
+    ...requested: Parameters<typeof member.call>
   ): Promise<string> => {
     changes = leaderChanges;
-    return (await member.call(...asked)).errorText;
+    return (await member.call(...requested)).errorText;
   };
   assert.equal(await textAfter(3, "/etcdserverpb.KV/Put", put, { metadata }), "");
   assert.equal(await textAfter(3, "/etcdserverpb.Auth/Authenticate", login), "");
@@ -183,8 +183,8 @@ test("names of users and roles are as long as keys of etcd's database may be", a
     ];
   };
   assert.deepEqual(await add("é".repeat(16_384)), ["", ""]);
-  const refusal = "etcdserver: request is too large";
-  assert.deepEqual(await add(`${"é".repeat(16_384)}x`), [refusal, refusal]);
+  const rejection = "etcdserver: request is too large";
+  assert.deepEqual(await add(`${"é".repeat(16_384)}x`), [rejection, rejection]);
   assert.equal(member.effects, 2);
 });
 

@@ -4,7 +4,7 @@
  *
  * With auth disabled, `of` returns null and nothing is checked. A simple token contains the log
  * index that it depends on. Until this member has applied that index, the token cannot be validated
- * (`isEarly`) and the call waits for a read index, after which every token issued by any member is
+ * (`isTokenPending`) and the call waits for a read index, after which every token issued by any member is
  * known locally. A signed token (--auth-token=jwt) is self-contained.
  */
 
@@ -56,7 +56,7 @@ export class Callers {
   }
 
   /** Whether the call's token may come from an entry that this member has not applied yet. */
-  isEarly(call: Credentials): boolean {
+  isTokenPending(call: Credentials): boolean {
     if (!this.#auth.isEnabled || this.#tokens !== null) return false;
     const token = tokenOf(call);
     if (token === undefined || this.#auth.tokens.isKnown(token)) return false;

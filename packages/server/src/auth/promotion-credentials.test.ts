@@ -48,11 +48,11 @@ test("the leader lets administrators alone promote, however the member that was 
     await member.enableAuth();
     assert.equal(await member.promoteAs({ tlsCommonName: "root" }), "");
     assert.match(member.passed, /^token.\.\d+$/);
-    const refusals = [
+    const rejections = [
       ["", "UserEmpty"],
       ["bogus.1", "InvalidAuthToken"],
     ] as const;
-    for (const [token, code] of refusals) {
+    for (const [token, code] of rejections) {
       await assert.rejects(checkPromotion(member, token), { message: errorTable[code].text });
     }
   }

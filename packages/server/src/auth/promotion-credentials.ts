@@ -15,11 +15,11 @@ interface Asked {
   propose(
     field: number,
     request: Uint8Array,
-    settled: (error: RequestError | null, answer: { readonly body: Uint8Array } | null) => void,
+    settled: (error: RequestError | null, response: { readonly body: Uint8Array } | null) => void,
   ): void;
 }
 
-interface Answering {
+interface Responder {
   readonly callers: Callers;
   readonly store: Pick<Store, "auth">;
   afterReadIndex(callback: (error: RequestError | null) => void): void;
@@ -43,9 +43,9 @@ export function promotionCredentials(
     new Promise((resolve, reject) => {
       const request = { name: caller.username, simpleToken: newPrefix() };
       const entry = etcdserverpb.encodeInternalAuthenticateRequest(request);
-      member.propose(AuthField.AUTHENTICATE, entry, (error, answer) => {
-        if (answer === null) reject(error);
-        else resolve(etcdserverpb.decodeAuthenticateResponse(answer.body).token);
+      member.propose(AuthField.AUTHENTICATE, entry, (error, response) => {
+        if (response === null) reject(error);
+        else resolve(etcdserverpb.decodeAuthenticateResponse(response.body).token);
       });
     });
   return () => (made ??= make());
@@ -55,7 +55,7 @@ export function promotionCredentials(
  * @throws RequestError if auth is enabled and the token does not belong to a user with the root
  *   role.
  */
-export async function checkPromotion(member: Answering, token: string): Promise<void> {
+export async function checkPromotion(member: Responder, token: string): Promise<void> {
   // The token may have been issued just before this request.
   await new Promise<void>((resolve, reject) => {
     member.afterReadIndex((error) => {

@@ -246,8 +246,8 @@ test("with no provider nobody logs in and no token is valid", async () => {
   );
   apply(AuthField.ENABLE, new Uint8Array(0));
   const login = etcdserverpb.encodeAuthenticateRequest({ name: "root", password: "pw" });
-  const answer = await member.call("/etcdserverpb.Auth/Authenticate", login);
-  assert.match(answer.errorText, /authentication failed/);
+  const response = await member.call("/etcdserverpb.Auth/Authenticate", login);
+  assert.match(response.errorText, /authentication failed/);
   const metadata = { token: `tokena.${member.store.appliedIndex - 1}` };
   const put = etcdserverpb.encodePutRequest({ key: new Uint8Array([107]) });
   const record = await member.call("/etcdserverpb.KV/Put", put, { metadata });

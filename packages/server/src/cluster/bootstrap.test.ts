@@ -101,10 +101,10 @@ test("decideBootstrap() refuses to bootstrap what has long been running with thi
     members: () => ({ clusterId, members: [fakeMember({ ID, clientURLs })] }),
   });
   assert.equal(await decide(initial), null);
-  const refusal = `member ${ID.toString(16)} has already been bootstrapped`;
+  const rejection = `member ${ID.toString(16)} has already been bootstrapped`;
   assert.deepEqual(lines, [
-    `error: bootstrap failed: ${refusal}`,
-    `fatal: failed to bootstrap the member: ${refusal}`,
+    `error: bootstrap failed: ${rejection}`,
+    `fatal: failed to bootstrap the member: ${rejection}`,
   ]);
   clientURLs = [];
   assert.notEqual(await decide(initial), null);
@@ -113,16 +113,16 @@ test("decideBootstrap() refuses to bootstrap what has long been running with thi
 test("decideBootstrap() refuses although the first member that answers does not know yet", async () => {
   const { requests, decide } = world();
   const { memberId: ID, clusterId } = newBootstrap(initial);
-  const answer = (clientURLs: string[]) => ({
+  const respond = (clientURLs: string[]) => ({
     members: () => ({ clusterId, members: [fakeMember({ ID, clientURLs })] }),
   });
-  requests.answers.set("http://127.0.0.1:2", answer([]));
-  requests.answers.set("http://127.0.0.1:3", answer(["http://127.0.0.1:9"]));
+  requests.answers.set("http://127.0.0.1:2", respond([]));
+  requests.answers.set("http://127.0.0.1:3", respond(["http://127.0.0.1:9"]));
   assert.equal(await decide(initial), null);
 });
 
 test("decideBootstrap() refuses what the initial cluster does not agree with", async () => {
-  const refusals: readonly (readonly [Partial<BootstrapConfig>, string])[] = [
+  const rejections: readonly (readonly [Partial<BootstrapConfig>, string])[] = [
     [{ name: "x" }, `couldn't find local name "x" in the initial cluster configuration`],
     [
       { initialCluster: "a=http://127.0.0.1:1,b=http://127.0.0.1:1" },
@@ -159,12 +159,12 @@ test("decideBootstrap() refuses what the initial cluster does not agree with", a
         "--initial-cluster=a=http://127.0.0.1:1,a=http://127.0.0.1:4",
     ],
   ];
-  for (const [fields, refusal] of refusals) {
+  for (const [fields, rejection] of rejections) {
     const { decide, lines, requests } = world();
     assert.equal(await decide({ ...initial, ...fields }), null);
     assert.deepEqual(lines, [
-      `error: bootstrap failed: ${refusal}`,
-      `fatal: failed to bootstrap the member: ${refusal}`,
+      `error: bootstrap failed: ${rejection}`,
+      `fatal: failed to bootstrap the member: ${rejection}`,
     ]);
     assert.deepEqual(requests.asked, []);
   }
@@ -185,9 +185,9 @@ test("decideBootstrap() lets names differ that lead to the same address", async 
 
 test("decideBootstrap() names the URL whose host has no address", async () => {
   const initialCluster = "a=http://one:1,b=http://two:2";
-  const asked = world();
+  const requested = world();
   assert.equal(
-    await refusalOf(asked, settings({ own: "http://uno:1", initialCluster })),
+    await refusalOf(requested, settings({ own: "http://uno:1", initialCluster })),
     "--initial-cluster has a=http://one:1 but missing from --initial-advertise-peer-urls=" +
       'http://uno:1 (failed to resolve "http://uno:1" (no such host))',
   );
@@ -223,12 +223,12 @@ function answerAs(
   }
 }
 
-async function refusalOf(asked: World, config: BootstrapConfig = joiner): Promise<string> {
-  assert.equal(await asked.decide(config), null);
-  const bootstrap = asked.lines.find((line) => line.startsWith("error: bootstrap failed: "));
-  const refusal = bootstrap?.slice("error: bootstrap failed: ".length);
-  assert.equal(asked.lines.at(-1), `fatal: failed to bootstrap the member: ${refusal}`);
-  return refusal!;
+async function refusalOf(requested: World, config: BootstrapConfig = joiner): Promise<string> {
+  assert.equal(await requested.decide(config), null);
+  const bootstrap = requested.lines.find((line) => line.startsWith("error: bootstrap failed: "));
+  const rejection = bootstrap?.slice("error: bootstrap failed: ".length);
+  assert.equal(requested.lines.at(-1), `fatal: failed to bootstrap the member: ${rejection}`);
+  return rejection!;
 }
 
 test("decideBootstrap() takes the ids of the cluster that the member joins", async () => {
@@ -257,19 +257,19 @@ test("decideBootstrap() takes the ids of the cluster that the member joins", asy
 });
 
 test("decideBootstrap() refuses to join as a member that any other one knows as started", async () => {
-  const asked = world();
-  runningCluster(asked.requests);
+  const requested = world();
+  runningCluster(requested.requests);
   const started = fakeMember({
     ID: 10n,
     name: "a",
     peerURLs: ["http://127.0.0.1:1"],
     clientURLs: ["http://127.0.0.1:9"],
   });
-  asked.requests.answers.set("http://127.0.0.1:3", {
-    ...asked.requests.answers.get("http://127.0.0.1:3"),
+  requested.requests.answers.set("http://127.0.0.1:3", {
+    ...requested.requests.answers.get("http://127.0.0.1:3"),
     members: () => ({ clusterId: CLUSTER_ID, members: [started] }),
   });
-  assert.equal(await refusalOf(asked), "member a has already been bootstrapped");
+  assert.equal(await refusalOf(requested), "member a has already been bootstrapped");
 });
 
 test("decideBootstrap() joins whatever the member advertises, and by resolved names", async () => {
@@ -296,16 +296,16 @@ test("decideBootstrap() joins beside members whose names have no address any mor
 });
 
 test("decideBootstrap() asks on, in order, when a member does not answer the joiner", async () => {
-  const asked = world();
-  runningCluster(asked.requests);
-  asked.requests.answers.delete("http://127.0.0.1:2");
-  assert.equal((await asked.decide(joiner))?.memberId, 10n);
-  assert.deepEqual(asked.requests.asked.slice(0, 2), [
+  const requested = world();
+  runningCluster(requested.requests);
+  requested.requests.answers.delete("http://127.0.0.1:2");
+  assert.equal((await requested.decide(joiner))?.memberId, 10n);
+  assert.deepEqual(requested.requests.asked.slice(0, 2), [
     "members http://127.0.0.1:2",
     "members http://127.0.0.1:3",
   ]);
-  assert.match(asked.lines[0]!, /^warn: failed to get cluster response: /);
-  assert.match(asked.lines[1]!, /^warn: failed to reach the peer URL: /);
+  assert.match(requested.lines[0]!, /^warn: failed to get cluster response: /);
+  assert.match(requested.lines[1]!, /^warn: failed to reach the peer URL: /);
 });
 
 test("decideBootstrap() refuses to join when nobody answers, or knows no member", async () => {
@@ -372,42 +372,43 @@ test("decideBootstrap() joins only a cluster whose version this release can have
     ["3.9.0", true, false],
   ];
   for (const [cluster, isDowngrade, fits] of window) {
-    const asked = world();
-    runningCluster(asked.requests);
+    const requested = world();
+    runningCluster(requested.requests);
     for (const port of [2, 3]) {
       const url = `http://127.0.0.1:${port}`;
-      asked.requests.answers.set(url, {
-        ...asked.requests.answers.get(url)!,
+      requested.requests.answers.set(url, {
+        ...requested.requests.answers.get(url)!,
         versions: () => ({ server: "3.7.1", cluster, storage: null }),
         isDowngradeEnabled: () => isDowngrade,
       });
     }
     const what = `cluster version ${cluster}, downgrade ${isDowngrade}`;
-    if (fits) assert.equal((await asked.decide(joiner))?.kind, "join", what);
-    else assert.equal(await refusalOf(asked), "incompatible with current running cluster", what);
+    if (fits) assert.equal((await requested.decide(joiner))?.kind, "join", what);
+    else
+      assert.equal(await refusalOf(requested), "incompatible with current running cluster", what);
   }
 });
 
 test("decideBootstrap() refuses to join when no member tells its version", async () => {
-  const asked = world();
-  runningCluster(asked.requests);
-  const { members } = asked.requests.answers.get("http://127.0.0.1:2")!;
+  const requested = world();
+  runningCluster(requested.requests);
+  const { members } = requested.requests.answers.get("http://127.0.0.1:2")!;
   for (const port of [2, 3])
-    asked.requests.answers.set(`http://127.0.0.1:${port}`, { members: members! });
-  assert.equal(await refusalOf(asked), "incompatible with current running cluster");
+    requested.requests.answers.set(`http://127.0.0.1:${port}`, { members: members! });
+  assert.equal(await refusalOf(requested), "incompatible with current running cluster");
 });
 
 test("decideBootstrap() refuses a cluster with more learners than allowed", async () => {
-  const asked = world();
-  runningCluster(asked.requests, {
+  const requested = world();
+  runningCluster(requested.requests, {
     members: [
       fakeMember({ ID: 10n, peerURLs: ["http://127.0.0.1:1"], isLearner: true }),
       fakeMember({ ID: 20n, peerURLs: ["http://127.0.0.1:2"], isLearner: true }),
       fakeMember({ ID: 30n, peerURLs: ["http://127.0.0.1:3"] }),
     ],
   });
-  assert.equal(await refusalOf(asked), "membership: too many learner members in cluster");
-  assert.equal((await asked.decide({ ...joiner, maxLearners: 2 }))?.memberId, 10n);
+  assert.equal(await refusalOf(requested), "membership: too many learner members in cluster");
+  assert.equal((await requested.decide({ ...joiner, maxLearners: 2 }))?.memberId, 10n);
 });
 
 test("an in-memory member bootstraps only alone, with new IDs at each start", async () => {

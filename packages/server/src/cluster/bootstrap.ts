@@ -156,7 +156,7 @@ async function hasBeenStarted(
   requests: BootstrapPorts["requests"],
 ): Promise<boolean> {
   for (const url of urls) {
-    const found = await askMembership([url], FOUNDED_TIMEOUT_MS, requests, () => {
+    const found = await queryMembership([url], FOUNDED_TIMEOUT_MS, requests, () => {
       // New members rarely start simultaneously, so a failed request is normal.
     });
     const known = found?.members.find(({ ID }) => ID === memberId);
@@ -193,7 +193,7 @@ async function inMemoryJoinRefusal(
     const view =
       ID === own.ID
         ? { members }
-        : await askMembership(peerURLs, MEMBERS_TIMEOUT_MS, requests, () => {
+        : await queryMembership(peerURLs, MEMBERS_TIMEOUT_MS, requests, () => {
             // The error message below names the member.
           });
     if (view === null) {
@@ -221,7 +221,7 @@ async function joinExisting(
   const { requests, log, resolveHost } = ports;
   const listed = parseInitialCluster(config.initialCluster);
   const others = otherUrls(listed, config.name);
-  const found = await askMembership(others, MEMBERS_TIMEOUT_MS, requests, (address, error) =>
+  const found = await queryMembership(others, MEMBERS_TIMEOUT_MS, requests, (address, error) =>
     log.warn("failed to get cluster response", { address, error }),
   );
   if (found === null) {
@@ -241,8 +241,9 @@ async function joinExisting(
     return `error validating peerURLs ${membershipText(found)}: ${own}`;
   }
   if (await hasBeenStarted(own.ID, others, requests)) return startedRefusal(own.ID);
-  const refusal = config.inMemory === true ? await inMemoryJoinRefusal(own, found, requests) : null;
-  if (refusal !== null) return refusal;
+  const rejection =
+    config.inMemory === true ? await inMemoryJoinRefusal(own, found, requests) : null;
+  if (rejection !== null) return rejection;
   if (!(await isCompatible(config, ports, { found, own }))) {
     return "incompatible with current running cluster";
   }
@@ -270,7 +271,7 @@ function textsOf(urls: readonly ServerUrl[]): readonly string[] {
 }
 
 /** Returns the membership from the first URL that responds, or null if none does. */
-async function askMembership(
+async function queryMembership(
   urls: readonly string[],
   timeoutMs: number,
   requests: BootstrapPorts["requests"],

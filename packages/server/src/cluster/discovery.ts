@@ -29,7 +29,7 @@ export type Discover = (
   ports: DiscoveryPorts,
 ) => Promise<DiscoveredCluster | null>;
 
-export function isDiscoveryAskedFor({ discovery }: Pick<ServerConfig, "discovery">): boolean {
+export function isDiscoveryRequested({ discovery }: Pick<ServerConfig, "discovery">): boolean {
   return discovery.srvDomain !== "" || discovery.endpoints.length > 0 || discovery.url !== "";
 }
 

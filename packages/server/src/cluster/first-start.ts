@@ -7,23 +7,23 @@ import { resolve } from "node:path";
 import type { EventLoop } from "@kvorum/base";
 import { wakefulTimers } from "@kvorum/http2";
 import type { Bootstrap } from "@kvorum/member";
-import type { AddressBook } from "@kvorum/names";
+import type { CachingResolver } from "@kvorum/names";
 import { HttpPeerRequests } from "@kvorum/peer";
 import { type FileSystem, NodeFileSystem, Wal } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import type { ResolveHost } from "../config/initial-cluster.ts";
 import type { ServerConfig } from "../config/server-config.ts";
-import { StartRefused } from "../process/start-refused.ts";
+import { StartRefused } from "../process/startup-error.ts";
 import type { MemberTls } from "../tls/create-tls.ts";
 import { decideBootstrap, unfinishedBootstrap } from "./bootstrap.ts";
 import {
   type Discover,
   type DiscoveredCluster,
   type DiscoveryPorts,
-  isDiscoveryAskedFor,
+  isDiscoveryRequested,
   isEmptyLog,
 } from "./discovery.ts";
-import { patientResolver } from "./patient-resolver.ts";
+import { retryingResolver } from "./retrying-resolver.ts";
 
 interface FirstStartDependencies extends EventLoop {
   readonly discover?: Discover;
@@ -35,12 +35,12 @@ export async function bootstrapOf(
   config: ServerConfig,
   logger: Logger,
   ports: FirstStartDependencies,
-  { tls, names }: { readonly tls: MemberTls; readonly names: AddressBook },
+  { tls, names }: { readonly tls: MemberTls; readonly names: CachingResolver },
 ): Promise<Bootstrap | null> {
   if (hasWal(config, ports)) {
     // After a crash right after the WAL was created, a member that uses discovery must discover its
     // peers again.
-    const isUnfinished = isDiscoveryAskedFor(config) && isEmptyLog(logPlace(config, ports));
+    const isUnfinished = isDiscoveryRequested(config) && isEmptyLog(logPlace(config, ports));
     if (!isUnfinished) return unfinishedBootstrap(config);
   }
   const requests = new HttpPeerRequests({
@@ -57,7 +57,7 @@ export async function bootstrapOf(
   // Each phase gets a new resolver, because waiting for the other members can outlast a resolver's
   // retry deadline.
   const patient = (): ResolveHost =>
-    patientResolver(resolveHost, { clock: ports.clock, pause, log: logger });
+    retryingResolver(resolveHost, { clock: ports.clock, pause, log: logger });
   try {
     const discovery = { ...ports, log: logger, resolveHost: patient() };
     const members = await membersOf(config, discovery);
@@ -77,7 +77,7 @@ async function membersOf(
   config: ServerConfig,
   ports: Pick<FirstStartDependencies, "discover"> & DiscoveryPorts,
 ): Promise<DiscoveredCluster> {
-  if (!isDiscoveryAskedFor(config)) return config;
+  if (!isDiscoveryRequested(config)) return config;
   if (ports.discover === undefined) {
     throw new StartRefused("discovery needs a server that is started by the etcd command");
   }

@@ -263,8 +263,8 @@ function judge(
     advertiseDropped:
       !fromFile && draft.isSet("listen-client-urls") && !draft.isSet("advertise-client-urls"),
   };
-  const refusal = checkSettings(checked, warn);
-  if (refusal !== null) return refuse(log, refusal);
+  const rejection = checkSettings(checked, warn);
+  if (rejection !== null) return refuse(log, rejection);
   const started = startRefusal(toServerConfig(draft.settings));
   if (started === null) {
     const unsupported = unsupportedRefusal(draft.settings, draft.older);

@@ -65,11 +65,11 @@ function checkInMemory(settings: Settings, warn: WarningSink): string | null {
 }
 
 function checkListeners(settings: Settings, warn: WarningSink): string | null {
-  const refusal =
+  const rejection =
     bindRefusal(settings["listen-peer-urls"]) ??
     bindRefusal(settings["listen-client-urls"]) ??
     bindRefusal(settings["listen-client-http-urls"]);
-  if (refusal !== null) return refusal;
+  if (rejection !== null) return rejection;
   if (settings["listen-client-http-urls"].length === 0) {
     warn(
       "Running http and grpc server on single port. This is not recommended for production.",
@@ -153,8 +153,8 @@ function checkFeatures(settings: Settings, warn: WarningSink): string | null {
       {},
     );
   }
-  const refusal = gateRefusal(gates);
-  if (refusal !== null) return refusal;
+  const rejection = gateRefusal(gates);
+  if (rejection !== null) return rejection;
   const hashCheck = settings["compact-hash-check-time"];
   return hashCheck <= 0
     ? `--compact-hash-check-time must be >0 (set to ${formatDurationMs(hashCheck)})`

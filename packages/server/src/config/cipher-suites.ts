@@ -71,16 +71,16 @@ export function chooseCipherSuites(
   available: readonly string[] | null = names.length === 0 ? null : getCiphers(),
 ): SuiteChoice {
   const all = [...tls12Suites];
-  const asked =
+  const requested =
     names.length === 0
       ? all.slice(0, DEFAULT_TLS12_COUNT)
       : all.filter(([name]) => names.includes(name));
   const isAvailable = ([, name]: readonly [string, string]): boolean =>
     available === null || available.includes(name.toLowerCase());
-  const usable = new Set(asked.filter(isAvailable).map(([, name]) => name));
+  const usable = new Set(requested.filter(isAvailable).map(([, name]) => name));
   return {
     ciphers: [...TLS13_SUITES, ...usable].join(":"),
-    missing: asked.filter((suite) => !isAvailable(suite)).map(([name]) => name),
+    missing: requested.filter((suite) => !isAvailable(suite)).map(([name]) => name),
     isTls13Only: usable.size === 0,
   };
 }

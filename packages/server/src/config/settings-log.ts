@@ -19,7 +19,7 @@ export function logSettings(config: ServerConfig, logger: Logger, isInitialized:
     ...processFields(),
     ...diskFields(config, isInitialized),
     ...clusterFields(config),
-    ...upkeepFields(config),
+    ...backgroundTaskFields(config),
     ...discoveryFields(config),
     "downgrade-check-interval": duration(config.downgradeCheckTimeMs),
     "max-learners": config.maxLearners,
@@ -81,7 +81,7 @@ function clusterFields(config: ServerConfig): Fields {
   };
 }
 
-function upkeepFields(config: ServerConfig): Fields {
+function backgroundTaskFields(config: ServerConfig): Fields {
   const { autoCompactionMode: mode, autoCompactionRetention, featureGates: gates } = config;
   const retention = parseCompactionRetention(mode, autoCompactionRetention);
   // As in etcd, a revision count is logged as nanoseconds.

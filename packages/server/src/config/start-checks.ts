@@ -188,14 +188,14 @@ export async function checkFreshStart(
     return false;
   }
   const { name, initialClusterState: state, initialAdvertisePeerUrls: peerUrls } = config;
-  const refusal = await bootstrapRefusal({ name, state, peerUrls, cluster }, resolveHost);
-  if (refusal === null) return true;
-  logBootstrapRefusal(log, refusal);
+  const rejection = await bootstrapRefusal({ name, state, peerUrls, cluster }, resolveHost);
+  if (rejection === null) return true;
+  logBootstrapRefusal(log, rejection);
   return false;
 }
 
 /** Logs the final lines of a failed bootstrap. */
-export function logBootstrapRefusal(log: Logger, refusal: string): void {
-  log.error("bootstrap failed", { error: refusal });
-  log.fatal("failed to bootstrap the member", { error: refusal });
+export function logBootstrapRefusal(log: Logger, rejection: string): void {
+  log.error("bootstrap failed", { error: rejection });
+  log.fatal("failed to bootstrap the member", { error: rejection });
 }

@@ -15,7 +15,7 @@ interface Asked {
 interface Unsupported {
   /** The part of the error message before "is not supported". */
   readonly subject: string;
-  readonly isAskedFor: (asked: Asked) => boolean;
+  readonly isAskedFor: (requested: Asked) => boolean;
 }
 
 const entries: readonly Unsupported[] = [
@@ -36,8 +36,8 @@ function older(
 ): Unsupported {
   return {
     subject,
-    isAskedFor: (asked) => {
-      const text = asked.older.get(flag);
+    isAskedFor: (requested) => {
+      const text = requested.older.get(flag);
       return text !== undefined && asks(text);
     },
   };
@@ -48,7 +48,7 @@ export function unsupportedRefusal(
   settings: Settings,
   olderTexts: ReadonlyMap<string, string>,
 ): string | null {
-  const asked = { settings, older: olderTexts };
-  const found = entries.find((entry) => entry.isAskedFor(asked));
+  const requested = { settings, older: olderTexts };
+  const found = entries.find((entry) => entry.isAskedFor(requested));
   return found === undefined ? null : `${found.subject} is not supported by this build`;
 }

@@ -5,7 +5,7 @@ import type { Logger } from "@kvorum/telemetry";
 import type { ServerConfig } from "../config/server-config.ts";
 import { bindRefusal, isSecureUrl, type ServerUrl } from "../config/server-url.ts";
 import { HttpEndpoint } from "../http/http-endpoint.ts";
-import { plainError } from "../http/plain-answer.ts";
+import { plainError } from "../http/plain-response.ts";
 import { parseTarget } from "../http/request-path.ts";
 import type { RouteHandler } from "../http/route-table.ts";
 import { listenersOf } from "../listeners/listeners.ts";

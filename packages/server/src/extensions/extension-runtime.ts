@@ -15,9 +15,9 @@ import type { Counter, Labelled, Logger, MetricsRegistry } from "@kvorum/telemet
 import type { Passwords } from "../auth/passwords.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { GatewayCall } from "../gateway/gateway-call.ts";
-import { plainError } from "../http/plain-answer.ts";
+import { plainError } from "../http/plain-response.ts";
 import type { RouteHandler, RouteTable } from "../http/route-table.ts";
-import type { GrpcMember, MemberWorld } from "../member/grpc-member.ts";
+import type { GrpcMember, MemberEnvironment } from "../member/grpc-member.ts";
 import {
   LocalCall,
   LocalCallError,
@@ -100,7 +100,7 @@ export class ExtensionRuntime {
   }
 
   /** The hooks through which the member reports proposals. Empty if there is no interceptor. */
-  proposalHooks(): Pick<MemberWorld, "entryTimes" | "wrapWaiter"> {
+  proposalHooks(): Pick<MemberEnvironment, "entryTimes" | "wrapWaiter"> {
     if (this.#chain.isEmpty) return {};
     const entryTimes = new EntryTimes();
     return {

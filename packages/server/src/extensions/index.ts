@@ -10,7 +10,7 @@ export { BodyReading } from "../http/body-reading.ts";
 export type { HttpExchange } from "../http/exchange.ts";
 export { IncompleteRequests } from "../http/incomplete-requests.ts";
 export { OutputStall } from "../http/output-stall.ts";
-export { isGet, plainError } from "../http/plain-answer.ts";
+export { isGet, plainError } from "../http/plain-response.ts";
 export type { RouteHandler } from "../http/route-table.ts";
 export type { LocalCallError, LocalStream } from "../services/local-call.ts";
 export type {

@@ -14,7 +14,7 @@ import {
 } from "@kvorum/http2";
 import type { EntryTimes, Waiter } from "@kvorum/member";
 import { GrpcStatus } from "@kvorum/proto";
-import { InnerCall } from "../services/inner-calls.ts";
+import { InnerCall } from "../services/local-calls.ts";
 import type { Interception } from "./interceptor-chain.ts";
 
 /** Returns a copy of `routes` whose handlers run `intercept` first. */

@@ -1,9 +1,9 @@
 /** Applies the interceptors to an HTTP API that does not go through the gRPC services: v2. */
 
 import { GrpcStatus } from "@kvorum/proto";
-import { httpStatusOf } from "../gateway/status-answer.ts";
+import { httpStatusOf } from "../gateway/status-response.ts";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
-import { plainError } from "../http/plain-answer.ts";
+import { plainError } from "../http/plain-response.ts";
 import type { RouteHandler } from "../http/route-table.ts";
 import type { Interception, InterceptorChain } from "./interceptor-chain.ts";
 

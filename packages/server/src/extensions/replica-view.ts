@@ -8,7 +8,7 @@ import type { KeyBrowser } from "@kvorum/store";
 import type { Identity } from "../auth/callers.ts";
 import type { PasswordCall, Passwords } from "../auth/passwords.ts";
 import type { GrpcMember } from "../member/grpc-member.ts";
-import { afterPatientReadIndex } from "../services/unary.ts";
+import { readIndexWithRetry } from "../services/unary.ts";
 
 export interface LocalCaller {
   /** Without an identity, the call is authenticated by the `token` in its metadata. */
@@ -133,7 +133,7 @@ export class ReplicaView {
 
   /** Resolves with null once this member has applied everything that was committed before the call. */
   readIndex(): Promise<RequestError | null> {
-    return new Promise((resolve) => afterPatientReadIndex(this.#member, OPEN, resolve));
+    return new Promise((resolve) => readIndexWithRetry(this.#member, OPEN, resolve));
   }
 
   /** Resolves with null if the password is correct. Correct passwords are cached until they change. */
@@ -161,7 +161,7 @@ export class ReplicaView {
   async accessOf(caller: LocalCaller): Promise<UserAccess | RequestError | null> {
     const { callers, store } = this.#member;
     const context = this.#contextOf(caller);
-    const error = callers.isEarly(context) ? await this.readIndex() : null;
+    const error = callers.isTokenPending(context) ? await this.readIndex() : null;
     if (error !== null) return error;
     try {
       const user = callers.known(context)?.username;

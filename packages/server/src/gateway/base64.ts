@@ -41,9 +41,9 @@ function decodeNatively(text: Uint8Array): Uint8Array | null {
   for (let start = 0; start < text.length; start += PIECE_CHARS) {
     // Padding in the middle of the input shows up as a chunk that decoded to too few bytes.
     if (length * 4 !== start * 3) return null;
-    const piece = source.toString("latin1", start, start + PIECE_CHARS);
-    const end = length + bytes.write(piece, length, "base64");
-    if (bytes.toString("base64", length, end) !== piece) return null;
+    const chunk = source.toString("latin1", start, start + PIECE_CHARS);
+    const end = length + bytes.write(chunk, length, "base64");
+    if (bytes.toString("base64", length, end) !== chunk) return null;
     length = end;
   }
   return bytes.subarray(0, length);

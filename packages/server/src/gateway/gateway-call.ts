@@ -26,12 +26,12 @@ import type { IncompleteRequest, IncompleteRequests } from "../http/incomplete-r
 import { OutputStall } from "../http/output-stall.ts";
 import { droppedWithClient } from "./gateway-routes.ts";
 import { JsonBody, JsonTooLargeError } from "./json-body.ts";
-import { JsonParts, jsonPieces } from "./json-parts.ts";
+import { JsonParts, jsonChunks } from "./json-parts.ts";
 import { JsonSyntaxError } from "./json-scanner.ts";
 import { JsonMappingError, jsonToProto } from "./json-to-proto.ts";
 import type { GatewayLimits } from "./limits.ts";
 import { escapeForStream, protoToJson } from "./proto-to-json.ts";
-import { errorBody, errorLine, headerText, httpStatusOf } from "./status-answer.ts";
+import { errorBody, errorLine, headerText, httpStatusOf } from "./status-response.ts";
 import { TextOutput } from "./text-output.ts";
 
 export interface CallOptions {
@@ -126,7 +126,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     };
     route.started++;
     // A half-close is indistinguishable from a disconnect.
-    exchange.answersHalfClosed = route.isUnary && !droppedWithClient.has(route.path);
+    exchange.respondsAfterHalfClose = route.isUnary && !droppedWithClient.has(route.path);
     exchange.onGone(() => this.#cancel("closed"));
     exchange.onDrain(() => this.#drained());
     if (deadlineMs !== null) {
@@ -242,7 +242,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
       return;
     }
     this.#begin();
-    this.#output.write(jsonPieces(method.response, body, head));
+    this.#output.write(jsonChunks(method.response, body, head));
     this.#output.end();
   }
 
@@ -260,15 +260,15 @@ export class GatewayCall implements UnaryCall, StreamCall {
     if (this.#phase === "over") return false;
     this.#awaitedBytes -= part.length;
     // Copy the part, because it may be converted to JSON after the handler has reused its memory.
-    const hasRoom = this.#output.write(this.#parts!.add(new Uint8Array(part)));
+    const hasCapacity = this.#output.write(this.#parts!.add(new Uint8Array(part)));
     if (this.#awaitedBytes === 0) {
       this.#finish(GrpcStatus.OK);
       this.#output.write(this.#parts!.end());
       this.#output.end();
       return false;
     }
-    this.#isHandlerWaiting = !hasRoom;
-    return hasRoom;
+    this.#isHandlerWaiting = !hasCapacity;
+    return hasCapacity;
   }
 
   send(message: Uint8Array): boolean {
@@ -281,13 +281,13 @@ export class GatewayCall implements UnaryCall, StreamCall {
     const sizeBytes = head.length + body.length;
     this.#countSent(sizeBytes);
     this.#begin();
-    const hasRoom = this.#output.write(
+    const hasCapacity = this.#output.write(
       sizeBytes <= LARGE_MESSAGE_BYTES
         ? `{"result":${escapeForStream(protoToJson(response, joined(head, body)))}}\n`
-        : linePieces(jsonPieces(response, concatBytes([head, body]))),
+        : lineChunks(jsonChunks(response, concatBytes([head, body]))),
     );
-    this.#isHandlerWaiting = !hasRoom;
-    return hasRoom;
+    this.#isHandlerWaiting = !hasCapacity;
+    return hasCapacity;
   }
 
   end(): void {
@@ -300,7 +300,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
   fail(status: number, message: string): void {
     if (this.#phase === "over") return;
     this.#finish(status);
-    this.#answerFailure(status, message);
+    this.#respondFailure(status, message);
   }
 
   /** Delivers buffered request messages unless the handler has paused reading. */
@@ -435,7 +435,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#options.exchange.begin(200);
   }
 
-  #answerFailure(status: number, message: string): void {
+  #respondFailure(status: number, message: string): void {
     const { exchange } = this.#options;
     if (this.#hasBegun && this.#isUnary) {
       // A truncated message must not look complete.
@@ -472,7 +472,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     const cancel = this.#onCancel;
     this.#finish(GrpcStatus.DeadlineExceeded);
     this.#tell(cancel, "deadline");
-    this.#answerFailure(GrpcStatus.DeadlineExceeded, "context deadline exceeded");
+    this.#respondFailure(GrpcStatus.DeadlineExceeded, "context deadline exceeded");
   }
 
   /** Handles a client disconnect. */
@@ -497,7 +497,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
    * Records the call's completion. The stall timer keeps running, because queued output must still
    * be sent.
    */
-  #finish(status: number, answer: Uint8Array | null = null, answerBytes = 0): void {
+  #finish(status: number, response: Uint8Array | null = null, responseBytes = 0): void {
     const { route, clock, observer } = this.#options;
     this.#phase = "over";
     this.#body.drop();
@@ -521,7 +521,7 @@ export class GatewayCall implements UnaryCall, StreamCall {
     this.#request = null;
     if (!this.#isUnary) return;
     const call = { path: this.path, address: this.peer.address, durationMs };
-    observer.unaryCallEnded({ ...call, request, requestBytes, answer, answerBytes });
+    observer.unaryCallEnded({ ...call, request, requestBytes, response, responseBytes });
   }
 
   #stopDeadline(): void {
@@ -578,9 +578,9 @@ function joined(head: Uint8Array, body: Uint8Array): Uint8Array {
 }
 
 /** Wraps JSON chunks as one line of a streaming response. */
-function* linePieces(pieces: Iterable<string>): Generator<string, void> {
+function* lineChunks(chunks: Iterable<string>): Generator<string, void> {
   yield '{"result":';
-  for (const piece of pieces) yield escapeForStream(piece);
+  for (const chunk of chunks) yield escapeForStream(chunk);
   yield "}\n";
 }
 

@@ -6,7 +6,7 @@ import type { CancelReason, StreamCall, UnaryCall } from "@kvorum/http2";
 import { etcdserverpb, GrpcStatus } from "@kvorum/proto";
 import { type ClientOptions, WebSocket } from "ws";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
-import { type Answer, Harness, headerOf } from "../testing/gateway-harness.ts";
+import { Harness, type HarnessResponse, headerOf } from "../testing/gateway-harness.ts";
 import { gatewayMethods } from "./gateway-routes.ts";
 import { protoToJson } from "./proto-to-json.ts";
 
@@ -38,10 +38,10 @@ beforeEach(() => {
 
 after(() => harness.stop());
 
-const answer = (call: UnaryCall): void =>
+const respond = (call: UnaryCall): void =>
   call.respond(etcdserverpb.encodeRangeResponse({ count: 1 }));
 
-const range = (body: string | Uint8Array, headers = {}): Promise<Answer> =>
+const range = (body: string | Uint8Array, headers = {}): Promise<HarnessResponse> =>
   harness.post("/v3/kv/range", body, headers);
 
 function route(path: string) {
@@ -101,7 +101,7 @@ test("content type and query are ignored; an empty body is an empty message; /v3
   let bytes = -1;
   onRange = (request, call) => {
     bytes = request.length;
-    answer(call);
+    respond(call);
   };
   assert.equal((await range("")).status, 200);
   assert.equal(bytes, 0);
@@ -182,7 +182,7 @@ test("credentials and metadata headers reach the call", async () => {
     }
     assert.equal(call.peer.tlsCommonName, null);
     assert.equal(call.peer.address, "127.0.0.1");
-    answer(call);
+    respond(call);
   };
   await range("{}", {
     Authorization: "Bearer tok",
@@ -227,12 +227,12 @@ test("Grpc-Timeout cancels the handler and answers 504; a malformed one is 400",
   assert.equal(expired.body, '{"code":4,"message":"context deadline exceeded"}');
   assert.equal(reason, "deadline");
   assert.equal(late!.isOpen, false);
-  answer(late!);
+  respond(late!);
   for (const value of ["1", "S", "1x", "-1S", "123456789S"]) {
     const refused = await range("{}", { "Grpc-Timeout": value });
     assert.equal(refused.body, `{"code":3,"message":"invalid grpc-timeout: ${value}"}`);
   }
-  onRange = (_request, call) => answer(call);
+  onRange = (_request, call) => respond(call);
   await range("{}", { "Grpc-Timeout": "99999999H" });
   assert.deepEqual(harness.timers.delaysMs, [], "no timer outlives its call");
 });
@@ -270,7 +270,7 @@ test("a client that leaves cancels the calls that wait behind another one's answ
 });
 
 test("message size limits have grpc-go's words, at the exact size", async () => {
-  onRange = (_request, call) => answer(call);
+  onRange = (_request, call) => respond(call);
   const body = (keyBytes: number): string =>
     JSON.stringify({ key: Buffer.alloc(keyBytes, 1).toString("base64") });
   // Tag and length of the key take four bytes.
@@ -285,14 +285,14 @@ test("message size limits have grpc-go's words, at the exact size", async () => 
 
 test("a JSON value beyond all bounds is refused while it arrives", async () => {
   const connection = harness.open(chunkedHead("/v3/kv/range"));
-  const piece = `${"z".repeat(1 << 20)}`;
+  const part = `${"z".repeat(1 << 20)}`;
   connection.socket.write(chunk('{"x":"'));
-  let isAnswered = false;
+  let hasResponded = false;
   void connection.until(/HTTP\/1\.1 429/).then(() => {
-    isAnswered = true;
+    hasResponded = true;
   });
-  for (let i = 0; i < 40 && !isAnswered; i++) {
-    await new Promise((resolve) => connection.socket.write(chunk(piece), resolve));
+  for (let i = 0; i < 40 && !hasResponded; i++) {
+    await new Promise((resolve) => connection.socket.write(chunk(part), resolve));
     await turn();
   }
   await connection.until(/larger than max \(\d+ vs\. 17825792\)/);
@@ -315,7 +315,7 @@ test("calls and message bytes are counted as gRPC's are", async () => {
   const gateway = harness.edges.gateway!;
   const received = gateway.messageBytesReceived;
   const sent = gateway.messageBytesSent;
-  onRange = (_request, call) => answer(call);
+  onRange = (_request, call) => respond(call);
   await range('{"key":"YQ=="}');
   await range("bad");
   const counted = route(`${KV}/Range`);
@@ -353,21 +353,21 @@ test("a long event goes out in pieces, with the events and the end behind it in 
   const messages = [long, { watchId: 1n }, long, { watchId: 2n }].map((response) =>
     etcdserverpb.encodeWatchResponse(response),
   );
-  let hasRoom: boolean[] = [];
+  let hasCapacity: boolean[] = [];
   onWatch = (call) => {
     call.onMessage(() => {
-      hasRoom = messages.map((message) => {
+      hasCapacity = messages.map((message) => {
         const own = message.slice();
-        const answer = call.send(own);
+        const response = call.send(own);
         // The memory of a message is another's again once it was sent.
         own.fill(0xff);
-        return answer;
+        return response;
       });
       call.end();
     });
   };
   const result = await harness.post("/v3/watch", "{}");
-  assert.deepEqual(hasRoom, [false, false, false, false]);
+  assert.deepEqual(hasCapacity, [false, false, false, false]);
   const { response } = gatewayMethods.get("/v3/watch")!;
   const lines = messages.map((message) => `{"result":${protoToJson(response, message)}}\n`);
   assert.equal(result.body, lines.join(""));
@@ -410,14 +410,14 @@ test("a long body is looked at in several turns, though all of it is there", asy
     },
     respond: () => {},
   };
-  let isAnswered = false;
+  let hasResponded = false;
   onRange = (request, call) => {
     assert.deepEqual(Buffer.from(etcdserverpb.decodeRangeRequest(request).key), value);
-    answer(call);
-    isAnswered = true;
+    respond(call);
+    hasResponded = true;
   };
   harness.edges.gateway!.handle(exchange as HttpExchange, "/v3/kv/range");
-  while (!isAnswered) await turn();
+  while (!hasResponded) await turn();
   assert.ok(Math.max(...chunksOfTurns) <= 2, `chunks of each turn: ${chunksOfTurns}`);
 });
 
@@ -787,7 +787,7 @@ test("WebSocket: unary calls answer the first frame and close; the cookie's toke
   let token: string | undefined;
   onRange = (_request, call) => {
     token = call.metadata("authorization");
-    answer(call);
+    respond(call);
   };
   const { socket, frame, closed } = converse("/v3/kv/range", ["Bearer", "other"], {
     headers: { Cookie: "a=b; token=tok.2", Authorization: "ignored" },

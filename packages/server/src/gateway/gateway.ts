@@ -12,7 +12,7 @@ import { callMetadata, MetadataError } from "./call-metadata.ts";
 import { type CallObserver, GatewayCall } from "./gateway-call.ts";
 import { gatewayMethods } from "./gateway-routes.ts";
 import { type GatewayLimits, gatewayLimits } from "./limits.ts";
-import { errorBody, httpStatusOf } from "./status-answer.ts";
+import { errorBody, httpStatusOf } from "./status-response.ts";
 
 export interface GatewayOptions {
   readonly routes: Pick<GrpcRoutes, "find" | "unknownPathFailure">;

@@ -113,16 +113,16 @@ async function compare(line: GoldenLine, request: Recorded): Promise<void> {
   }
   scripted = script(method, body, isStream);
   seenRequests = [];
-  const answer = await harness.request(harness.ports.client, request.method, request.target, {
+  const response = await harness.request(harness.ports.client, request.method, request.target, {
     headers: request.headers,
     body: request.body,
   });
-  assert.equal(answer.body, body);
-  assert.equal(`${answer.status} ${headerOf(answer, "content-type")}`, status);
+  assert.equal(response.body, body);
+  assert.equal(`${response.status} ${headerOf(response, "content-type")}`, status);
   for (const seen of seenRequests) {
     // What was understood, told in JSON, must mean the same when it is read again.
-    const told = protoToJson(method!.request, seen);
-    const again = jsonToProto(method!.request, Buffer.from(told));
+    const reported = protoToJson(method!.request, seen);
+    const again = jsonToProto(method!.request, Buffer.from(reported));
     assert.deepEqual(method!.request.decode(again), method!.request.decode(seen));
   }
 }

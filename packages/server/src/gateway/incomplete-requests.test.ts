@@ -133,7 +133,7 @@ test("what a refused call has sent is let go while its client is still there", a
 test("however a call ends, nothing of its request stays booked", () => {
   const { gateway, running, time } = start();
   const ends: Readonly<Record<string, (client: Client) => void>> = {
-    answer: (client) => {
+    response: (client) => {
       client.send('"}');
       client.body.onEnd();
       running.pop()!.respond(new Uint8Array(0));

@@ -20,7 +20,7 @@ export class JsonTooLargeError extends Error {
 }
 
 /** Approximate memory overhead per chunk. */
-const PIECE_OVERHEAD_BYTES = 256;
+const CHUNK_OVERHEAD_BYTES = 256;
 
 export class JsonBody {
   readonly #scanner = new JsonScanner();
@@ -40,13 +40,13 @@ export class JsonBody {
   /** Memory currently held by the body. */
   get heldBytes(): number {
     const waitingBytes = this.#piece === null ? 0 : this.#piece.length - this.#offset;
-    return this.#partsBytes + this.#parts.length * PIECE_OVERHEAD_BYTES + waitingBytes;
+    return this.#partsBytes + this.#parts.length * CHUNK_OVERHEAD_BYTES + waitingBytes;
   }
 
   /** Adds a chunk. Its bytes are retained until the value they belong to has been returned. */
-  push(piece: Uint8Array): void {
+  push(chunk: Uint8Array): void {
     this.#piece =
-      this.#piece === null ? piece : Buffer.concat([this.#piece.subarray(this.#offset), piece]);
+      this.#piece === null ? chunk : Buffer.concat([this.#piece.subarray(this.#offset), chunk]);
     this.#offset = 0;
   }
 
@@ -67,10 +67,10 @@ export class JsonBody {
    * @throws JsonSyntaxError, JsonTooLargeError; the body cannot be used after either
    */
   next(): Uint8Array | null {
-    const piece = this.#piece;
-    if (piece !== null) {
-      const stop = this.#scanner.scan(piece, this.#offset);
-      const taken = piece.subarray(this.#offset, stop < 0 ? piece.length : stop);
+    const chunk = this.#piece;
+    if (chunk !== null) {
+      const stop = this.#scanner.scan(chunk, this.#offset);
+      const taken = chunk.subarray(this.#offset, stop < 0 ? chunk.length : stop);
       if (this.#scanner.isInside || stop >= 0) this.#keep(taken);
       if (stop >= 0) {
         this.#offset = stop;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
-import { JsonParts, jsonPieces } from "./json-parts.ts";
+import { JsonParts, jsonChunks } from "./json-parts.ts";
 import { protoToJson } from "./proto-to-json.ts";
 
 const RangeResponse = etcdserverpb.messageTypes["RangeResponse"]!;
@@ -86,9 +86,9 @@ test("the ranges of a transaction come in pieces, however deep they are", () => 
     succeeded: true,
     responses: [put, range, { responseTxn: { succeeded: true, responses: [range, put] } }, put],
   });
-  const pieces = [...jsonPieces(TxnResponse, message)];
-  assert.equal(pieces.join(""), protoToJson(TxnResponse, message));
-  assert.ok(Math.max(...pieces.map(({ length }) => length)) < 200_000);
+  const chunks = [...jsonChunks(TxnResponse, message)];
+  assert.equal(chunks.join(""), protoToJson(TxnResponse, message));
+  assert.ok(Math.max(...chunks.map(({ length }) => length)) < 200_000);
 });
 
 test("a long value comes in pieces, wherever its message is cut", () => {
@@ -104,9 +104,9 @@ test("a long value comes in pieces, wherever its message is cut", () => {
   ];
   const message = etcdserverpb.encodeWatchResponse({ watchId: 4n, events });
   const whole = protoToJson(WatchResponse, message);
-  const pieces = [...jsonPieces(WatchResponse, message)];
-  assert.equal(pieces.join(""), whole);
-  assert.ok(Math.max(...pieces.map(({ length }) => length)) < 70_000);
+  const chunks = [...jsonChunks(WatchResponse, message)];
+  assert.equal(chunks.join(""), whole);
+  assert.ok(Math.max(...chunks.map(({ length }) => length)) < 70_000);
   const range = etcdserverpb.encodeRangeResponse({ kvs: [kv, kv], count: 2 });
   const cuts = [1, 300_000, 600_000, 1_000_007, 1_000_060, 1_500_000];
   assert.equal(inParts(RangeResponse, range, cuts), protoToJson(RangeResponse, range));

@@ -17,7 +17,7 @@ const PIECE_BYTES = 3 * 16 * 1024;
  * Yields the JSON text of a message in chunks.
  * @param head - encoded fields that precede those in `message`
  */
-export function* jsonPieces(
+export function* jsonChunks(
   descriptor: MessageDescriptor,
   message: Uint8Array,
   head: Uint8Array = EMPTY_BYTES,
@@ -139,7 +139,7 @@ export class JsonParts {
     if (field?.type === "message") {
       this.#lead(position);
       yield this.#take();
-      yield* jsonPieces(field.message!(), content);
+      yield* jsonChunks(field.message!(), content);
       return true;
     }
     if (field?.type !== "bytes") return false;

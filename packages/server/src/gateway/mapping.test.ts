@@ -12,7 +12,7 @@ import {
 import fc from "fast-check";
 import { decodeBase64 } from "./base64.ts";
 import { JsonBody, JsonTooLargeError } from "./json-body.ts";
-import { jsonPieces } from "./json-parts.ts";
+import { jsonChunks } from "./json-parts.ts";
 import { JsonScanner, JsonSyntaxError } from "./json-scanner.ts";
 import { JsonMappingError, jsonToProto, parseInteger } from "./json-to-proto.ts";
 import { escapeForStream, protoToJson } from "./proto-to-json.ts";
@@ -415,7 +415,7 @@ test("every message survives the way to JSON and back", () => {
             );
           }
           JSON.parse(json);
-          assert.equal([...jsonPieces(descriptor, encoded)].join(""), json);
+          assert.equal([...jsonChunks(descriptor, encoded)].join(""), json);
         }),
         { seed, numRuns: 6 },
       );

@@ -7,13 +7,13 @@ import { TextOutput } from "./text-output.ts";
 /** Logs writes and event-loop iterations. Writing a long chunk takes a whole time slice. */
 function opened() {
   const log: string[] = [];
-  const state = { hasRoom: true };
+  const state = { hasCapacity: true };
   const loop = new ManualLoop();
   const exchange = {
     write: (text: string) => {
       if (text.length > 9) loop.nowMs += 1;
       log.push(text.length > 9 ? `${text[0]}*${text.length}` : text);
-      return state.hasRoom;
+      return state.hasCapacity;
     },
     end: () => void log.push("end"),
   };
@@ -49,12 +49,12 @@ test("long text is written one chunk per iteration, and later text follows it", 
 
 test("the next chunk is generated after the client has read the previous one", () => {
   const { output, log, state } = opened();
-  state.hasRoom = false;
+  state.hasCapacity = false;
   assert.equal(output.write(["a", "b"]), false);
   output.end();
   assert.deepEqual(log, ["a", "full"]);
   output.drained();
-  state.hasRoom = true;
+  state.hasCapacity = true;
   output.drained();
   assert.deepEqual(log, ["a", "full", "b", "full", "end"]);
 });

@@ -72,7 +72,7 @@ class WebSocketExchange implements HttpExchange {
   readonly isConversation = true;
   readonly hasBegun = true;
   /** A client that half-closes has closed the WebSocket. */
-  answersHalfClosed = false;
+  respondsAfterHalfClose = false;
   readonly #webSocket: WebSocket;
   readonly #socket: Socket;
   readonly #maxQueuedBytes: number;

@@ -5,7 +5,7 @@
  */
 
 import type { HttpExchange } from "./exchange.ts";
-import { plainError } from "./plain-answer.ts";
+import { plainError } from "./plain-response.ts";
 
 export interface AccessRules {
   /** Allowed Host header values on plaintext connections. `*` or an empty list allows all. */
@@ -71,9 +71,9 @@ const COMMON_NAME_IGNORED =
 export function admit(exchange: HttpExchange, path: string, rules: AccessRules): boolean {
   const { isSecure, tlsCommonName } = exchange;
   const host = exchange.header("host") ?? "";
-  const refusal = accessRefusal({ isSecure, host, tlsCommonName }, path, rules);
-  if (refusal !== null) plainError(exchange, refusal.status, refusal.text);
-  return refusal === null;
+  const rejection = accessRefusal({ isSecure, host, tlsCommonName }, path, rules);
+  if (rejection !== null) plainError(exchange, rejection.status, rejection.text);
+  return rejection === null;
 }
 
 /** A Host header without its port. */

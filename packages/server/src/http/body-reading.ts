@@ -4,7 +4,7 @@ import type { Timers } from "@kvorum/base";
 import type { HttpExchange } from "./exchange.ts";
 import { IncompleteRequests } from "./incomplete-requests.ts";
 import { BODY_STALL_MS, MAX_BODIES_BYTES, MAX_BODY_BYTES } from "./limits.ts";
-import { plainError } from "./plain-answer.ts";
+import { plainError } from "./plain-response.ts";
 
 export class BodyReading {
   readonly #timers: Timers;

@@ -6,7 +6,7 @@
 import type { MemoryUsage } from "../metrics/process-metrics.ts";
 import type { HttpExchange } from "./exchange.ts";
 import type { MemberProbe, RaftStatus } from "./member-probe.ts";
-import { isGet } from "./plain-answer.ts";
+import { isGet } from "./plain-response.ts";
 
 export interface ProcessView {
   readonly commandLine: readonly string[];
@@ -14,7 +14,7 @@ export interface ProcessView {
   readonly memoryUsage: () => MemoryUsage;
 }
 
-export function answerDebugVars(
+export function respondDebugVars(
   exchange: HttpExchange,
   probe: MemberProbe,
   view: ProcessView,

@@ -54,7 +54,7 @@ export interface HttpExchange {
    * Whether to send the response after the client half-closes the connection. Defaults to false,
    * because a half-close looks like a disconnect. Set it for responses that will be ready soon.
    */
-  answersHalfClosed: boolean;
+  respondsAfterHalfClose: boolean;
   /**
    * Registers a callback that runs once if the client disconnects before the response is complete.
    * It runs immediately if that has already happened.

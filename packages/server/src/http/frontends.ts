@@ -14,10 +14,10 @@ import type { HealthEndpoints } from "./health.ts";
 import type { MemberProbe } from "./member-probe.ts";
 import type { MetricsEndpoint } from "./metrics-endpoint.ts";
 import { isSecured, peerCommonName } from "./node-exchange.ts";
-import { badRequest, notFound, redirect } from "./plain-answer.ts";
+import { badRequest, notFound, redirect } from "./plain-response.ts";
 import { cleanPath, parseTarget, type RequestPath } from "./request-path.ts";
 import type { RouteHandler, RouteTable } from "./route-table.ts";
-import { answerVersion } from "./version-answer.ts";
+import { respondVersion } from "./version-response.ts";
 
 export type HttpHandler = (exchange: HttpExchange) => void;
 
@@ -98,7 +98,7 @@ export function metricsFrontend(options: MetricsFrontendOptions): HttpHandler {
     const { path, query } = target;
     const cleaned = cleanPath(path);
     if (path !== "*" && cleaned !== path) redirect(exchange, cleaned, query);
-    else if (path === "/metrics") options.metrics.answer(exchange);
+    else if (path === "/metrics") options.metrics.respond(exchange);
     else if (!options.health.handle(exchange, path, query)) notFound(exchange);
   };
 }
@@ -113,7 +113,7 @@ export function peerFrontend(options: PeerFrontendOptions): HttpHandler {
     const target = targetOf(exchange);
     if (target === null) return;
     const { path } = target;
-    if (path === "/version") answerVersion(exchange, options.probe);
+    if (path === "/version") respondVersion(exchange, options.probe);
     else notFound(exchange);
   };
 }

@@ -6,7 +6,7 @@
 import type { ServerMetrics } from "../metrics/families.ts";
 import type { HttpExchange } from "./exchange.ts";
 import type { AlarmKind, MemberProbe } from "./member-probe.ts";
-import { isGet, notFound, plainError } from "./plain-answer.ts";
+import { isGet, notFound, plainError } from "./plain-response.ts";
 
 export type HealthMetrics = Pick<
   ServerMetrics,
@@ -66,7 +66,7 @@ export class HealthEndpoints {
    */
   handle(exchange: HttpExchange, path: string, query: string): boolean {
     if (path === "/health") {
-      if (isGet(exchange)) this.#answer(exchange, () => this.#health(exchange, query));
+      if (isGet(exchange)) this.#respond(exchange, () => this.#health(exchange, query));
       return true;
     }
     return (
@@ -99,13 +99,13 @@ export class HealthEndpoints {
     }
     if (isGet(exchange)) {
       const isVerbose = parameters.has("verbose");
-      this.#answer(exchange, () => this.#runChecks(exchange, type, chosen, isVerbose));
+      this.#respond(exchange, () => this.#runChecks(exchange, type, chosen, isVerbose));
     }
     return true;
   }
 
   /** Runs an asynchronous handler. An exception indicates a bug and yields a 500 response. */
-  #answer(exchange: HttpExchange, run: () => Promise<void>): void {
+  #respond(exchange: HttpExchange, run: () => Promise<void>): void {
     run().catch(() => plainError(exchange, 500, "500 Internal Server Error"));
   }
 

@@ -30,10 +30,10 @@ async function start(t: TestContext, upgrade: UpgradeHandler | null = null) {
 test("answers of an endpoint that is about to close end their connections, and say so", async (t) => {
   const { endpoint, next, open } = await start(t);
   const ask = async (): Promise<{ exchange: HttpExchange; answer: Promise<string> }> => {
-    const asked = next();
+    const requested = next();
     const socket = open();
     socket.write(REQUEST);
-    return { exchange: await asked, answer: text(socket) };
+    return { exchange: await requested, answer: text(socket) };
   };
   const early = await ask();
   endpoint.endConnections();
@@ -47,16 +47,16 @@ test("answers of an endpoint that is about to close end their connections, and s
 
 test("requests that came behind another one are answered before their connection ends", async (t) => {
   const { endpoint, next, open } = await start(t);
-  const asked = [next(), next(), next()];
+  const requested = [next(), next(), next()];
   const socket = open();
   socket.write(REQUEST.repeat(3));
-  const [first, second, third] = await Promise.all(asked);
-  const answers = text(socket);
+  const [first, second, third] = await Promise.all(requested);
+  const responses = text(socket);
   first!.respond(200, "one");
   endpoint.endConnections();
   second!.respond(200, "two");
   third!.respond(200, "three");
-  const heads = (await answers).split("HTTP/1.1 200 OK").slice(1);
+  const heads = (await responses).split("HTTP/1.1 200 OK").slice(1);
   assert.deepEqual(
     heads.map((head) => [/Connection: close/i.test(head), head.split("\r\n\r\n")[1]]),
     [
@@ -70,13 +70,13 @@ test("requests that came behind another one are answered before their connection
 
 test("a client that says no more gets an answer that comes soon, and no endless one", async (t) => {
   const { next, open } = await start(t);
-  const ask = async (answersHalfClosed: boolean) => {
-    const asked = next();
+  const ask = async (respondsAfterHalfClose: boolean) => {
+    const requested = next();
     const socket = open();
     const answer = text(socket);
     socket.end(REQUEST);
-    const exchange = await asked;
-    exchange.answersHalfClosed = answersHalfClosed;
+    const exchange = await requested;
+    exchange.respondsAfterHalfClose = respondsAfterHalfClose;
     return { exchange, answer };
   };
   const soon = await ask(true);
@@ -89,7 +89,7 @@ test("a client that says no more gets an answer that comes soon, and no endless 
   const late = await ask(true);
   // As where it turns out to be a watch.
   await setImmediate();
-  late.exchange.answersHalfClosed = false;
+  late.exchange.respondsAfterHalfClose = false;
   assert.equal(await late.answer, "");
 });
 
@@ -97,11 +97,11 @@ test("a closing endpoint waits for answers, but not for clients that do not go o
   const { endpoint, next, open } = await start(t);
   /** A request that is not whole unless the text has nine letters. */
   const put = async (body: string) => {
-    const asked = next();
+    const requested = next();
     const socket = open();
     const answer = text(socket).catch(() => "");
     socket.write(`PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\n${body}`);
-    const exchange = await asked;
+    const exchange = await requested;
     const chunks = new EventEmitter();
     const seen = once(chunks, "chunk");
     exchange.readBody({ onChunk: () => chunks.emit("chunk"), onEnd: () => chunks.emit("end") });
@@ -165,11 +165,11 @@ test("a closing endpoint waits for WebSockets that have been asked something", a
 
 test("a closing endpoint waits for an answer though the request behind it does not go on", async (t) => {
   const { endpoint, next, open } = await start(t);
-  const asked = [next(), next()];
+  const requested = [next(), next()];
   const client = open();
-  const answer = text(client);
+  const response = text(client);
   client.write(`${REQUEST}PUT / HTTP/1.1\r\nHost: a\r\nContent-Length: 9\r\n\r\nall`);
-  const [first] = await Promise.all(asked);
+  const [first] = await Promise.all(requested);
   let look = (): void => {};
   const closed = endpoint.close(60_000, (delayMs, callback) => {
     if (delayMs < 60_000) look = callback;
@@ -181,6 +181,6 @@ test("a closing endpoint waits for an answer though the request behind it does n
     look();
     await setImmediate();
   }
-  assert.match(await answer, /hello$/);
+  assert.match(await response, /hello$/);
   await closed;
 });

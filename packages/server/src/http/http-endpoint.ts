@@ -23,7 +23,7 @@ import {
   MAX_REFUSED_BYTES,
 } from "./limits.ts";
 import { NodeExchange } from "./node-exchange.ts";
-import { plainError } from "./plain-answer.ts";
+import { plainError } from "./plain-response.ts";
 
 /** Takes over a WebSocket handshake, or returns false to have it served as a plain request. */
 export type UpgradeHandler = (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean;
@@ -110,8 +110,8 @@ export class HttpEndpoint {
   endConnections(): void {
     this.#isClosing = true;
     for (const socket of this.#sockets) {
-      const answer = this.#answers.get(socket);
-      if (answer?.headersSent === false) answer.setHeader("Connection", "close");
+      const response = this.#answers.get(socket);
+      if (response?.headersSent === false) response.setHeader("Connection", "close");
     }
   }
 
@@ -136,9 +136,9 @@ export class HttpEndpoint {
       let silence: { cancel(): void } | null = null;
       const cutSilent = (leftMs: number): void => {
         if (leftMs <= LINGER_MS) return;
-        const seen = this.#unansweredTraffic();
+        const seen = this.#unacknowledgedTraffic();
         silence = after(LINGER_MS, () => {
-          for (const [socket, bytes] of this.#unansweredTraffic()) {
+          for (const [socket, bytes] of this.#unacknowledgedTraffic()) {
             if (seen.get(socket) === bytes) socket.destroy();
           }
           cutSilent(leftMs - LINGER_MS);
@@ -157,12 +157,12 @@ export class HttpEndpoint {
    * Returns the bytes transferred in both directions for each connection that has no complete
    * request awaiting a response.
    */
-  #unansweredTraffic(): ReadonlyMap<Duplex, number> {
+  #unacknowledgedTraffic(): ReadonlyMap<Duplex, number> {
     const traffic = new Map<Duplex, number>();
     for (const socket of this.#sockets as Set<Socket>) {
-      const answer = this.#answers.get(socket);
+      const response = this.#answers.get(socket);
       // A response without a socket is pipelined after the response to a complete request.
-      if (answer !== undefined && (answer.req.complete || answer.socket === null)) continue;
+      if (response !== undefined && (response.req.complete || response.socket === null)) continue;
       // The first message on a WebSocket is a whole request.
       if (socket.bytesRead > (this.#webSockets.get(socket) ?? Number.POSITIVE_INFINITY)) continue;
       traffic.set(socket, socket.bytesRead + takenBytes(socket));
@@ -175,7 +175,7 @@ export class HttpEndpoint {
     this.#sockets.add(socket);
     socket.allowHalfOpen = true;
     socket.once("end", () => {
-      if (this.#exchanges.get(socket)?.answersHalfClosed !== true) socket.end();
+      if (this.#exchanges.get(socket)?.respondsAfterHalfClose !== true) socket.end();
     });
     socket.once("close", () => {
       this.#sockets.delete(socket);
@@ -195,7 +195,7 @@ export class HttpEndpoint {
       socket.destroy();
       return;
     }
-    const status = refusals[error.code ?? ""] ?? "400 Bad Request";
+    const status = rejections[error.code ?? ""] ?? "400 Bad Request";
     socket.end(`HTTP/1.1 ${status}\r\nConnection: close\r\n\r\n`);
     socket.setTimeout(LINGER_MS, () => socket.destroy());
   }
@@ -232,7 +232,7 @@ function withoutUpgrade(request: IncomingMessage): Buffer {
   return Buffer.from(`${text}\r\n`, "latin1");
 }
 
-const refusals: { readonly [code: string]: string } = {
+const rejections: { readonly [code: string]: string } = {
   HPE_HEADER_OVERFLOW: "431 Request Header Fields Too Large",
   HPE_CHUNK_EXTENSIONS_OVERFLOW: "413 Payload Too Large",
   ERR_HTTP_REQUEST_TIMEOUT: "408 Request Timeout",

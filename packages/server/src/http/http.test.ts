@@ -3,7 +3,7 @@ import { EventEmitter } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { after, before, beforeEach, test } from "node:test";
 import { gunzipSync } from "node:zlib";
-import { type Answer, FakeProbe, Harness, headerOf } from "../testing/gateway-harness.ts";
+import { FakeProbe, Harness, type HarnessResponse, headerOf } from "../testing/gateway-harness.ts";
 import { type AccessRules, accessRefusal } from "./access-layer.ts";
 import { NodeExchange } from "./node-exchange.ts";
 import { cleanPath, parseTarget, pathBytesOf } from "./request-path.ts";
@@ -21,11 +21,11 @@ beforeEach(() => {
 after(() => harness.stop());
 
 /** Status line's number, headers but Date and Connection, body: what is compared with etcd's. */
-function shown(answer: Answer): string {
-  const headers = answer.headers
+function shown(response: HarnessResponse): string {
+  const headers = response.headers
     .filter(([name]) => name !== "Date" && name !== "Connection")
     .map(([name, value]) => `${name}: ${value}`);
-  return [answer.status, ...headers, "", answer.body].join("\n");
+  return [response.status, ...headers, "", response.body].join("\n");
 }
 
 const cors = [
@@ -74,9 +74,10 @@ test("/health is healthy in etcd's bytes, and counts", async () => {
 
 test("/health fails by alarm, leader and read, in this order", async () => {
   const body = async (target: string): Promise<string> => {
-    const answer = await harness.get(target);
-    if (answer.status === 503) assert.equal(headerOf(answer, "x-content-type-options"), "nosniff");
-    return `${answer.status} ${answer.body}`;
+    const response = await harness.get(target);
+    if (response.status === 503)
+      assert.equal(headerOf(response, "x-content-type-options"), "nosniff");
+    return `${response.status} ${response.body}`;
   };
   const failure = (reason: string): string => `503 {"health":"false","reason":"${reason}"}\n`;
   const healthy = '200 {"health":"true","reason":""}';
@@ -108,19 +109,19 @@ test("methods other than GET are refused with Allow", async () => {
     ["POST", "/version"],
     ["POST", "/debug/vars"],
   ]) {
-    const answer = await harness.request(harness.ports.client, method!, target!);
-    assert.equal(answer.status, 405);
-    assert.equal(headerOf(answer, "allow"), "GET");
-    assert.equal(headerOf(answer, "content-type"), "text/plain; charset=utf-8");
-    assert.equal(answer.body, method === "HEAD" ? "" : "Method Not Allowed\n");
+    const response = await harness.request(harness.ports.client, method!, target!);
+    assert.equal(response.status, 405);
+    assert.equal(headerOf(response, "allow"), "GET");
+    assert.equal(headerOf(response, "content-type"), "text/plain; charset=utf-8");
+    assert.equal(response.body, method === "HEAD" ? "" : "Method Not Allowed\n");
   }
 });
 
 test("/livez and /readyz list their checks when asked or when one fails", async () => {
   const body = async (target: string): Promise<string> => {
-    const answer = await harness.get(target);
-    assert.equal(headerOf(answer, "content-type"), "text/plain; charset=utf-8");
-    return `${answer.status} ${answer.body}`;
+    const response = await harness.get(target);
+    assert.equal(headerOf(response, "content-type"), "text/plain; charset=utf-8");
+    return `${response.status} ${response.body}`;
   };
   harness.probe.alarmKinds = ["NOSPACE"];
   assert.equal(await body("/livez"), "200 ok\n");
@@ -182,9 +183,9 @@ test("/metrics answers any method, gzipped on demand, and counts scrapes", async
 });
 
 test("/debug/vars is JSON with sorted keys; pprof and traces are not there", async () => {
-  const answer = await harness.get("/debug/vars");
-  assert.equal(headerOf(answer, "content-type"), "application/json; charset=utf-8");
-  const parsed = JSON.parse(answer.body) as { [name: string]: unknown };
+  const response = await harness.get("/debug/vars");
+  assert.equal(headerOf(response, "content-type"), "application/json; charset=utf-8");
+  const parsed = JSON.parse(response.body) as { [name: string]: unknown };
   assert.deepEqual(Object.keys(parsed), [
     "cmdline",
     "file_descriptor_limit",
@@ -209,9 +210,9 @@ test("/debug/vars is JSON with sorted keys; pprof and traces are not there", asy
 
 test("the router: 404 in plain text, redirects to clean paths and to /v3/, 400 for no path", async () => {
   for (const path of ["/", "/nosuch", "/v2/keys/foo", "/v3alpha/kv/range", "/Version"]) {
-    const answer = await harness.get(path);
-    assert.equal(`${answer.status} ${answer.body}`, "404 404 page not found\n", path);
-    assert.equal(headerOf(answer, "x-content-type-options"), "nosniff");
+    const response = await harness.get(path);
+    assert.equal(`${response.status} ${response.body}`, "404 404 page not found\n", path);
+    assert.equal(headerOf(response, "x-content-type-options"), "nosniff");
   }
   for (const [sent, location] of [
     ["/v3", "/v3/"],
@@ -220,9 +221,9 @@ test("the router: 404 in plain text, redirects to clean paths and to /v3/, 400 f
     ["/./health", "/health"],
     ["/v3/./kv/range", "/v3/kv/range"],
   ]) {
-    const answer = await harness.get(sent!);
-    assert.equal(answer.status, 301, sent);
-    assert.equal(headerOf(answer, "location"), location);
+    const response = await harness.get(sent!);
+    assert.equal(response.status, 301, sent);
+    assert.equal(headerOf(response, "location"), location);
   }
   const posted = await harness.post("/v3//kv/range", "{}");
   assert.equal(`${posted.status}${posted.body}`, "307");
@@ -234,8 +235,8 @@ test("the router: 404 in plain text, redirects to clean paths and to /v3/, 400 f
 
 test("OPTIONS is 200 and empty for every path", async () => {
   for (const target of ["/v3/kv/put", "/nosuch", "*"]) {
-    const answer = await harness.request(harness.ports.client, "OPTIONS", target);
-    assert.equal(shown(answer), ["200", ...cors, "Content-Length: 0", "", ""].join("\n"));
+    const response = await harness.request(harness.ports.client, "OPTIONS", target);
+    assert.equal(shown(response), ["200", ...cors, "Content-Length: 0", "", ""].join("\n"));
   }
 });
 
@@ -273,9 +274,9 @@ test("garbage and oversized heads end the connection, not the process", async ()
 test("metrics listeners serve four endpoints, peer listeners /version; neither has CORS", async () => {
   const { metrics, peer } = harness.ports;
   for (const path of ["/metrics", "/health", "/livez", "/readyz"]) {
-    const answer = await harness.request(metrics, "GET", path);
-    assert.equal(answer.status, 200, path);
-    assert.equal(headerOf(answer, "access-control-allow-origin"), undefined);
+    const response = await harness.request(metrics, "GET", path);
+    assert.equal(response.status, 200, path);
+    assert.equal(headerOf(response, "access-control-allow-origin"), undefined);
   }
   for (const path of ["/version", "/debug/vars", "/v3/kv/range"]) {
     assert.equal((await harness.request(metrics, "GET", path)).status, 404, path);
@@ -306,9 +307,9 @@ test("the host whitelist refuses with 421 on plain connections", async () => {
     });
     assert.equal(metrics.status, 200);
     const originOf = async (origin: string): Promise<string | undefined> => {
-      const answer = await strict.get("/version", { Host: "good.example", Origin: origin });
-      assert.equal(answer.status, 200);
-      return headerOf(answer, "access-control-allow-origin");
+      const response = await strict.get("/version", { Host: "good.example", Origin: origin });
+      assert.equal(response.status, 200);
+      return headerOf(response, "access-control-allow-origin");
     };
     assert.equal(await originOf("http://a.example:1"), "http://a.example:1");
     assert.equal(await originOf("http://b.example"), "http://b.example");
@@ -423,9 +424,9 @@ test("pathBytesOf() has the bytes of the path that parseTarget() gives as text",
 });
 
 test("a redirect keeps what is escaped in the path", async () => {
-  const answer = await harness.request(harness.ports.client, "PUT", "/v2/keys//a%3Fb%23c?x=1");
-  assert.equal(answer.status, 307);
-  assert.equal(headerOf(answer, "location"), "/v2/keys/a%3Fb%23c?x=1");
+  const response = await harness.request(harness.ports.client, "PUT", "/v2/keys//a%3Fb%23c?x=1");
+  assert.equal(response.status, 307);
+  assert.equal(headerOf(response, "location"), "/v2/keys/a%3Fb%23c?x=1");
 });
 
 test("NodeExchange tells of a client that is gone, also whoever asks later", () => {
@@ -435,10 +436,10 @@ test("NodeExchange tells of a client that is gone, also whoever asks later", () 
     response as unknown as ServerResponse,
     1,
   );
-  const told: string[] = [];
-  exchange.onGone(() => told.push("before"));
-  exchange.onGone(() => told.push("too"));
+  const reported: string[] = [];
+  exchange.onGone(() => reported.push("before"));
+  exchange.onGone(() => reported.push("too"));
   response.emit("close");
-  exchange.onGone(() => told.push("after"));
-  assert.deepEqual(told, ["before", "too", "after"]);
+  exchange.onGone(() => reported.push("after"));
+  assert.deepEqual(reported, ["before", "too", "after"]);
 });

@@ -9,7 +9,7 @@ import type { BodyReader, HttpExchange } from "./exchange.ts";
 export class Http2Exchange implements HttpExchange {
   readonly isConversation = false;
   /** In HTTP/2, a half-close only marks the end of the request. */
-  answersHalfClosed = true;
+  respondsAfterHalfClose = true;
   hasBegun = false;
   readonly isSecure: boolean;
   readonly #call: HttpCall;

@@ -11,7 +11,7 @@ import {
   type MetricsRegistry,
 } from "@kvorum/telemetry";
 import type { HttpExchange } from "./exchange.ts";
-import { plainError } from "./plain-answer.ts";
+import { plainError } from "./plain-response.ts";
 
 export class MetricsEndpoint {
   readonly #registry: MetricsRegistry;
@@ -37,7 +37,7 @@ export class MetricsEndpoint {
     });
   }
 
-  answer(exchange: HttpExchange): void {
+  respond(exchange: HttpExchange): void {
     this.#inFlight.add(1);
     const page = this.#registry.expose();
     this.#inFlight.add(-1);

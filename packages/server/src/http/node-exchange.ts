@@ -12,7 +12,7 @@ export class NodeExchange implements HttpExchange {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
   readonly #maxQueuedBytes: number;
-  #answersHalfClosed = false;
+  #respondsAfterHalfClose = false;
   #isOver = false;
   #isGone = false;
   /** Callbacks to run when the client disconnects. */
@@ -68,12 +68,12 @@ export class NodeExchange implements HttpExchange {
     return peerCommonName(this.#request);
   }
 
-  get answersHalfClosed(): boolean {
-    return this.#answersHalfClosed;
+  get respondsAfterHalfClose(): boolean {
+    return this.#respondsAfterHalfClose;
   }
 
-  set answersHalfClosed(isWanted: boolean) {
-    this.#answersHalfClosed = isWanted;
+  set respondsAfterHalfClose(isWanted: boolean) {
+    this.#respondsAfterHalfClose = isWanted;
     const { socket } = this.#request;
     if (!isWanted && socket.readableEnded) socket.destroy();
   }

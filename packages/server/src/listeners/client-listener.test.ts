@@ -76,40 +76,40 @@ test("ClientListener relies on Node.js to spread a burst of accepts over iterati
 test("ClientListener reads a few first requests in each turn, and each of them", async (t) => {
   const { time, open } = await openSite(t, 60_000);
   const clients = await Promise.all(Array.from({ length: 40 }, open));
-  let answeredCount = 0;
+  let respondedCount = 0;
   for (const client of clients) {
-    client.once("data", () => answeredCount++);
+    client.once("data", () => respondedCount++);
     client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
   }
-  while (answeredCount < 16) await setImmediate();
+  while (respondedCount < 16) await setImmediate();
   for (let turn = 0; turn < 20; turn++) await setImmediate();
-  assert.equal(answeredCount, 16);
-  while (answeredCount < clients.length) {
+  assert.equal(respondedCount, 16);
+  while (respondedCount < clients.length) {
     time.advance(0);
     await setImmediate();
   }
 });
 
-for (const [title, goOn, answeredCount] of [
+for (const [title, goOn, respondedCount] of [
   ["are answered though their clients say no more", ({ time }) => time.advance(0), 40],
   ["are cut by a stop", ({ listener }) => void listener.close(), 16],
 ] as const satisfies readonly (readonly [string, (site: Site) => void, number])[]) {
   test(`first requests that wait ${title}`, async (t) => {
     const site = await openSite(t, 60_000);
     const clients = await Promise.all(Array.from({ length: 40 }, site.open));
-    const answers: string[] = [];
+    const responses: string[] = [];
     const ends = clients.map(async (client) => {
-      answers.push(await text(client).catch(() => ""));
+      responses.push(await text(client).catch(() => ""));
     });
     for (const client of clients) client.end("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
-    while (answers.length < 16) await setImmediate();
+    while (responses.length < 16) await setImmediate();
     for (let turn = 0; turn < 20; turn++) await setImmediate();
-    while (answers.length < clients.length) {
+    while (responses.length < clients.length) {
       goOn(site);
       await setImmediate();
     }
     await Promise.all(ends);
-    assert.equal(answers.filter((answer) => answer.endsWith("hello")).length, answeredCount);
+    assert.equal(responses.filter((response) => response.endsWith("hello")).length, respondedCount);
   });
 }
 

@@ -13,7 +13,7 @@ import {
   type MemberEvents,
   type MemberStatus,
   type MemberSettings as ReplicaSettings,
-  type MemberWorld as ReplicaWorld,
+  type MemberEnvironment as ReplicaWorld,
   type Waiter,
 } from "@kvorum/member";
 import { RequestError } from "@kvorum/proto";
@@ -38,7 +38,7 @@ export interface MemberSettings extends ReplicaSettings {
   readonly trustsClientCertificates?: boolean;
 }
 
-export interface MemberWorld extends ReplicaWorld {
+export interface MemberEnvironment extends ReplicaWorld {
   readonly metrics: ServerMetrics;
   /** Unlimited by default. */
   readonly heap?: Heap;
@@ -69,23 +69,23 @@ export class GrpcMember implements ServedMember {
   readonly callers: Callers;
   readonly heap: HeapBudget;
   readonly clientRequests: ClientRequests;
-  readonly #clock: MemberWorld["clock"];
+  readonly #clock: MemberEnvironment["clock"];
   readonly #wrapWaiter: WrapWaiter | null;
 
   /** See `Member.open` in `@kvorum/member`. */
   static async open(
     settings: MemberSettings,
     directories: MemberDirectories,
-    world: MemberWorld,
+    environment: MemberEnvironment,
     bootstrap: Bootstrap | null,
     events: MemberEvents,
   ): Promise<GrpcMember> {
-    const replica = await Member.open(settings, directories, world, bootstrap, events);
-    return new GrpcMember(replica, settings, world);
+    const replica = await Member.open(settings, directories, environment, bootstrap, events);
+    return new GrpcMember(replica, settings, environment);
   }
 
-  constructor(replica: Member, settings: MemberSettings, world: MemberWorld) {
-    const { clock, metrics } = world;
+  constructor(replica: Member, settings: MemberSettings, environment: MemberEnvironment) {
+    const { clock, metrics } = environment;
     const { store } = replica;
     this.replica = replica;
     this.id = replica.id;
@@ -98,7 +98,7 @@ export class GrpcMember implements ServedMember {
     this.leases = replica.leases;
     this.requestTimeoutMs = replica.requestTimeoutMs;
     this.appends = replica.appends;
-    this.logger = world.logger;
+    this.logger = environment.logger;
     this.headers = new ResponseHeaders({ clusterId: this.clusterId, memberId: this.id });
     this.loopHolds = replica.loopHolds;
     this.timing = new RequestTiming(metrics, this.loopHolds);
@@ -106,15 +106,15 @@ export class GrpcMember implements ServedMember {
       auth: store.auth,
       appliedIndex: () => store.appliedIndex,
       nowMs: () => clock.monotonicMs(),
-      tokens: world.tokens ?? null,
+      tokens: environment.tokens ?? null,
       trustsCertificates: settings.trustsClientCertificates ?? false,
     });
-    const { heap = UNLIMITED_HEAP, logger } = world;
+    const { heap = UNLIMITED_HEAP, logger } = environment;
     const onRejected = rejectionReporter({ heap, clock, logger, counters: metrics.heapRejections });
     this.heap = new HeapBudget({ heap, clock, onRejected });
     this.clientRequests = new ClientRequests(metrics.clientRequests);
     this.#clock = clock;
-    this.#wrapWaiter = world.wrapWaiter ?? null;
+    this.#wrapWaiter = environment.wrapWaiter ?? null;
   }
 
   start(): Promise<void> {
@@ -145,8 +145,8 @@ export class GrpcMember implements ServedMember {
       get isWanted() {
         return isWanted();
       },
-      settled: ({ error, answer }) => {
-        if (answer !== null) settled(null, answer);
+      settled: ({ error, response }) => {
+        if (response !== null) settled(null, response);
         else settled(error ?? new RequestError("Stopped"), null);
       },
       failed: (error) => settled(error, null),
@@ -178,8 +178,8 @@ export class GrpcMember implements ServedMember {
   proposeChange(...change: Parameters<ServedMember["proposeChange"]>): () => void {
     return this.replica.membership.propose(...change);
   }
-  promote(...asked: Parameters<ServedMember["promote"]>): ReturnType<ServedMember["promote"]> {
-    return this.replica.promote(...asked);
+  promote(...requested: Parameters<ServedMember["promote"]>): ReturnType<ServedMember["promote"]> {
+    return this.replica.promote(...requested);
   }
   transferLeadership(target: bigint, done: () => void): () => void {
     return this.replica.transferLeadership(target, done);

@@ -13,7 +13,7 @@ import type { Passwords } from "../auth/passwords.ts";
 import type { TokenAuthority } from "../auth/signed-tokens.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { ServedMember } from "./served-member.ts";
-import { afterPatientReadIndex, failCall, unary } from "./unary.ts";
+import { failCall, readIndexWithRetry, unary } from "./unary.ts";
 
 const service = "/etcdserverpb.Auth";
 
@@ -154,7 +154,7 @@ export function registerAuth(
         return;
       }
       // The stored password must reflect all changes made before the call.
-      afterPatientReadIndex(member, call, (error) => {
+      readIndexWithRetry(member, call, (error) => {
         try {
           if (error !== null) throw error;
           authenticate(member, request, call, options);
@@ -197,16 +197,16 @@ function authenticate(
       name,
       simpleToken: options.tokenPrefix(),
     });
-    member.propose(AuthField.AUTHENTICATE, entry, (error, answer) => {
+    member.propose(AuthField.AUTHENTICATE, entry, (error, response) => {
       try {
         if (error !== null) throw error;
         if (!call.isOpen) return;
         if (auth.revision === revision) {
-          const header = member.headers.field(answer.revision, member.appliedTerm);
+          const header = member.headers.field(response.revision, member.appliedTerm);
           const signed = options.tokens?.issue(name, revision);
           const body =
             signed === undefined
-              ? answer.body
+              ? response.body
               : etcdserverpb.encodeAuthenticateResponse({ token: signed });
           call.respondJoined(header, body);
         } else authenticate(member, request, call, options);

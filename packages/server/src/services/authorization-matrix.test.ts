@@ -115,7 +115,7 @@ class World {
     const tokens = new Map<string, string>();
     const login = (name: string): string => {
       const request = etcdserverpb.encodeInternalAuthenticateRequest({ name, simpleToken: name });
-      const { body } = member.apply(AuthField.AUTHENTICATE, request, null).answer!;
+      const { body } = member.apply(AuthField.AUTHENTICATE, request, null).response!;
       const { token } = etcdserverpb.decodeAuthenticateResponse(body);
       tokens.set(name, token);
       return token;
@@ -550,7 +550,7 @@ const openPaths: ReadonlySet<string> = new Set([
 
 // The test ---------------------------------------------------------------------------------------
 
-const refusals: ReadonlySet<string> = new Set([
+const rejections: ReadonlySet<string> = new Set([
   "etcdserver: invalid auth token",
   "etcdserver: user name is empty",
   "etcdserver: permission denied",
@@ -561,9 +561,9 @@ const refusals: ReadonlySet<string> = new Set([
 function refusalOf(path: string, need: Need, record: CallRecord): string | null {
   if (path.endsWith("/Watch") && record.messages.length > 0) {
     const { cancelReason } = etcdserverpb.decodeWatchResponse(record.messages[0]!);
-    return [...refusals].find((text) => cancelReason.endsWith(text)) ?? null;
+    return [...rejections].find((text) => cancelReason.endsWith(text)) ?? null;
   }
-  if (refusals.has(record.errorText)) return record.errorText;
+  if (rejections.has(record.errorText)) return record.errorText;
   // Requests name only users that exist, so where root is asked for it is the caller that does not.
   const isOfCaller = need.kind !== "keys" && record.errorText === "etcdserver: user name not found";
   return isOfCaller ? record.errorText : null;
@@ -577,21 +577,21 @@ test("every path of the server is in the table", () => {
 });
 
 test("every RPC answers every caller as the oracle says", async (t) => {
-  let world = new World();
+  let environment = new World();
   let count = 0;
   const counts = new Map<string, number>();
-  const served = new Set([...world.member.routes.all()].map(({ path }) => path));
+  const served = new Set([...environment.member.routes.all()].map(({ path }) => path));
   const wrong: string[] = [];
-  for (let p = 0; p < world.principals.length; p++) {
+  for (let p = 0; p < environment.principals.length; p++) {
     for (const { path, title, request, need, isReplicated } of cells) {
       if (!served.has(path)) continue;
       for (const hasChanged of isReplicated ? [false, true] : [false]) {
-        const { member } = world;
-        const { title: who, identity, side } = world.principals[p]!;
+        const { member } = environment;
+        const { title: who, identity, side } = environment.principals[p]!;
         const { revision, auth: before } = member.store;
         const stateBefore = [revision, before.revision, before.isEnabled].join();
         const effectsBefore = member.effects;
-        if (hasChanged) member.beforeApply = () => world.change();
+        if (hasChanged) member.beforeApply = () => environment.change();
         const record = await member.call(path, request, side);
         const isApplied = member.beforeApply === null;
         member.beforeApply = null;
@@ -608,8 +608,8 @@ test("every RPC answers every caller as the oracle says", async (t) => {
           assert.equal(member.effects, effectsBefore, `${what} had an effect`);
         }
         if (actual === null) {
-          if (path.startsWith(auth) || path.endsWith("/Alarm")) world = new World();
-          else if (isReplicated) world.repair();
+          if (path.startsWith(auth) || path.endsWith("/Alarm")) environment = new World();
+          else if (isReplicated) environment.repair();
         }
       }
     }
@@ -617,7 +617,7 @@ test("every RPC answers every caller as the oracle says", async (t) => {
   assert.deepEqual(wrong.slice(0, 20), [], `${wrong.length} of ${count} are wrong`);
   t.diagnostic(`${count} cells: ${JSON.stringify([...counts])}`);
   assert.ok(count >= 10_000, `only ${count} cells`);
-  for (const text of [...refusals, "null"]) assert.ok((counts.get(text) ?? 0) > 50, text);
+  for (const text of [...rejections, "null"]) assert.ok((counts.get(text) ?? 0) > 50, text);
 });
 
 test("without auth nobody is asked, whatever token they bring", async () => {

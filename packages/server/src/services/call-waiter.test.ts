@@ -10,7 +10,7 @@ import { ResponseHeaders } from "./response-header.ts";
 const APPLIED: ApplyOutcome = {
   requestField: 6,
   requestId: 1n,
-  answer: null,
+  response: null,
   error: null,
   confChange: null,
   raiseNoSpace: false,
@@ -44,7 +44,7 @@ function make() {
 test("settled() answers a physical compaction once the deletions are done, also one that came too late", () => {
   const { message } = new RequestError("Compacted");
   for (const [outcome, expected] of [
-    [{ answer: ANSWER }, "answered"],
+    [{ response: ANSWER }, "answered"],
     [{ error: new RequestError("Compacted") }, message],
   ] as const) {
     const { waiter, told, waiting } = make();
@@ -58,8 +58,8 @@ test("settled() answers a physical compaction once the deletions are done, also 
 test("settled() answers at once where no deletion is waited for, or none will come", () => {
   const error = new RequestError("FutureRev");
   for (const [outcome, expected] of [
-    [{ answer: ANSWER }, "answered"],
-    [{ answer: ANSWER, compaction: { revision: 5, isPhysical: false } }, "answered"],
+    [{ response: ANSWER }, "answered"],
+    [{ response: ANSWER, compaction: { revision: 5, isPhysical: false } }, "answered"],
     [{ error, compaction: { revision: 50, isPhysical: true } }, error.message],
   ] as const) {
     const { waiter, told, waiting } = make();

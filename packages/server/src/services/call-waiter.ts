@@ -8,7 +8,7 @@ import type { RequestTiming } from "./request-timing.ts";
 import type { ResponseHeaders } from "./response-header.ts";
 
 /** The parts of a member that are needed to build a response. */
-export interface AnsweringMember {
+export interface RespondingMember {
   readonly headers: ResponseHeaders;
   readonly appliedTerm: number;
   readonly timing: RequestTiming;
@@ -19,12 +19,12 @@ export interface AnsweringMember {
 }
 
 export class CallWaiter implements Waiter {
-  readonly #member: AnsweringMember;
+  readonly #member: RespondingMember;
   readonly #call: UnaryCall;
   readonly #field: number;
   readonly #startedMs: number;
 
-  constructor(member: AnsweringMember, call: UnaryCall, field: number, startedMs: number) {
+  constructor(member: RespondingMember, call: UnaryCall, field: number, startedMs: number) {
     this.#member = member;
     this.#call = call;
     this.#field = field;
@@ -40,17 +40,17 @@ export class CallWaiter implements Waiter {
     // As in etcd, a request for an already compacted revision also waits, for the earlier
     // compaction's deletions.
     if (compaction?.isPhysical === true && error?.code !== "FutureRev") {
-      this.#member.whenCompacted(compaction.revision, () => this.#answer(outcome));
-    } else this.#answer(outcome);
+      this.#member.whenCompacted(compaction.revision, () => this.#respond(outcome));
+    } else this.#respond(outcome);
   }
 
-  #answer({ answer, error }: ApplyOutcome): void {
-    if (answer === null) {
+  #respond({ response, error }: ApplyOutcome): void {
+    if (response === null) {
       this.failed(error ?? new RequestError("Stopped"));
       return;
     }
     const { headers, appliedTerm } = this.#member;
-    this.#call.respondJoined(headers.field(answer.revision, appliedTerm), answer.body);
+    this.#call.respondJoined(headers.field(response.revision, appliedTerm), response.body);
     this.#observe(true);
   }
 

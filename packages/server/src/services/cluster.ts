@@ -38,9 +38,9 @@ export function registerCluster(
   const list = (): etcdserverpb.Member[] => [...member.members()];
 
   /** Responds once the change is applied. Waits without a timeout, until the caller cancels. */
-  const propose = (change: Change, call: UnaryCall, answer: () => Uint8Array): void => {
+  const propose = (change: Change, call: UnaryCall, respond: () => Uint8Array): void => {
     const giveUp = member.proposeChange(change, (error) => {
-      if (error === null) call.respondJoined(header(), answer());
+      if (error === null) call.respondJoined(header(), respond());
       else failCall(member, call, error);
     });
     call.onCancel(giveUp);

@@ -7,9 +7,9 @@
 import type { Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer, StreamCall, UnaryCall } from "@kvorum/http2";
 import { GrpcStatus, etcdserverpb as pb, RequestError } from "@kvorum/proto";
-import { InnerCalls } from "./inner-calls.ts";
 import { OWN_LEASE_TTL_SECONDS } from "./limits.ts";
 import { LocalCallError } from "./local-call.ts";
+import { InnerCalls } from "./local-calls.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failCall, unary } from "./unary.ts";
 
@@ -36,7 +36,7 @@ export class ComposedCalls {
       const calls = this.callsOf(call, { isPatient });
       this.settle(
         call,
-        handle(request, calls).then((answer) => call.respond(answer)),
+        handle(request, calls).then((response) => call.respond(response)),
       );
     });
   }

@@ -9,9 +9,9 @@ async function downgrade(member: ServedMemberAlone, action: number, version = ""
   const request = etcdserverpb.encodeDowngradeRequest({ action, version });
   const record = await member.call("/etcdserverpb.Maintenance/Downgrade", request);
   if (record.status !== 0) return record.errorText;
-  const answer = etcdserverpb.decodeDowngradeResponse(record.messages[0]!);
-  assert.ok(answer.header != null);
-  return `cluster ${answer.version}`;
+  const response = etcdserverpb.decodeDowngradeResponse(record.messages[0]!);
+  assert.ok(response.header != null);
+  return `cluster ${response.version}`;
 }
 
 async function infoOf(member: ServedMemberAlone): Promise<etcdserverpb.DowngradeInfo | null> {

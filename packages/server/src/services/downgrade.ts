@@ -14,7 +14,7 @@ import { failCall, unary } from "./unary.ts";
 export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): void {
   const { VALIDATE, ENABLE, CANCEL } = etcdserverpb.DowngradeAction;
 
-  const answer = (call: UnaryCall): void => {
+  const respond = (call: UnaryCall): void => {
     const cluster = parseVersion(member.versions.cluster ?? "");
     const version = cluster === null ? "" : `${cluster.major}.${cluster.minor}`;
     call.respondJoined(
@@ -40,9 +40,9 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
     const target = parseTarget(version);
     member.afterReadIndex((error) => {
       const { clusterVersion, downgradeTarget } = member.store.members;
-      const refusal = error ?? refusalOf(target, { clusterVersion, downgradeTarget });
-      if (refusal === null) valid(formatVersion(target));
-      else failCall(member, call, refusal);
+      const rejection = error ?? refusalOf(target, { clusterVersion, downgradeTarget });
+      if (rejection === null) valid(formatVersion(target));
+      else failCall(member, call, rejection);
     });
   };
 
@@ -55,12 +55,12 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
       member.callers.admin(call);
       switch (action) {
         case VALIDATE:
-          validate(version, call, () => answer(call));
+          validate(version, call, () => respond(call));
           break;
         case ENABLE:
           validate(version, call, (ver) => {
             propose({ enabled: true, ver }, call, (error) => {
-              if (error === null) answer(call);
+              if (error === null) respond(call);
               else failCall(member, call, error);
             });
           });
@@ -71,7 +71,7 @@ export function registerDowngrade(routes: GrpcRoutes, member: ServedMember): voi
             if (error !== null) {
               member.logger.error("failed to cancel downgrade", { error: error.message });
             }
-            answer(call);
+            respond(call);
           };
           member.afterReadIndex((error) => {
             if (error !== null) settled(error);

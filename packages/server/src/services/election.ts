@@ -4,9 +4,9 @@ import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
 import { v3electionpb as pb, RequestError } from "@kvorum/proto";
 import { campaign, currentLeader, observeLeaders, proclaim, resign } from "@kvorum/recipes";
 import { type ComposedCalls, withLease } from "./composed-calls.ts";
-import type { EndlessStreams } from "./endless-streams.ts";
-import type { InnerCalls } from "./inner-calls.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
+import type { InnerCalls } from "./local-calls.ts";
+import type { LongLivedStreams } from "./long-lived-streams.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failStream, gateError, onceKnownStream, streamGate } from "./unary.ts";
 
@@ -19,7 +19,7 @@ export function registerElection(
     composed,
     leaderMonitor,
     endless,
-  }: { composed: ComposedCalls; leaderMonitor: LeaderMonitor; endless: EndlessStreams },
+  }: { composed: ComposedCalls; leaderMonitor: LeaderMonitor; endless: LongLivedStreams },
 ): void {
   composed.unary(
     `${service}/Campaign`,
@@ -46,8 +46,8 @@ export function registerElection(
 
   routes.serverStream(`${service}/Observe`, (bytes, call) => {
     try {
-      const refusal = gateError(member, call, streamGate);
-      if (refusal !== null) throw refusal;
+      const rejection = gateError(member, call, streamGate);
+      if (rejection !== null) throw rejection;
       onceKnownStream(member, call, bytes, (known) => {
         const { name } = pb.decodeLeaderRequest(known.slice());
         const calls = composed.callsOf(call, { isPatient: true });

@@ -12,7 +12,7 @@
 import { bytesToUtf8 } from "@kvorum/base";
 import type { GrpcRoutes, StreamCall } from "@kvorum/http2";
 import { Reader, RequestError } from "@kvorum/proto";
-import type { EndlessStreams } from "./endless-streams.ts";
+import type { LongLivedStreams } from "./long-lived-streams.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failStream, gateError, streamGate, unary } from "./unary.ts";
 
@@ -59,7 +59,7 @@ export class HealthState {
 export function registerHealth(
   routes: GrpcRoutes,
   member: ServedMember,
-  { health, endless }: { readonly health: HealthState; readonly endless: EndlessStreams },
+  { health, endless }: { readonly health: HealthState; readonly endless: LongLivedStreams },
 ): void {
   unary(routes, member, `${service}/Check`, decodeService, (name, call) => {
     if (name !== "") throw new RequestError("UnknownService");
@@ -73,8 +73,8 @@ export function registerHealth(
 
   routes.serverStream(`${service}/Watch`, (bytes, call) => {
     try {
-      const refusal = gateError(member, call, streamGate);
-      if (refusal !== null) throw refusal;
+      const rejection = gateError(member, call, streamGate);
+      if (rejection !== null) throw rejection;
       if (decodeService(bytes) === "") health.watch(call);
       else call.send(SERVICE_UNKNOWN);
       endless.add(call, () => health.unwatch(call));

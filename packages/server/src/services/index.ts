@@ -6,12 +6,12 @@ import { registerCluster } from "./cluster.ts";
 import { ComposedCalls } from "./composed-calls.ts";
 import { registerDowngrade } from "./downgrade.ts";
 import { registerElection } from "./election.ts";
-import { EndlessStreams } from "./endless-streams.ts";
 import { HealthState, registerHealth } from "./health.ts";
 import { registerKv } from "./kv.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
 import { type LeaseServiceOptions, registerLease } from "./lease.ts";
 import { registerLock } from "./lock.ts";
+import { LongLivedStreams } from "./long-lived-streams.ts";
 import { type RunSliced, registerMaintenance } from "./maintenance.ts";
 import type { ServedMember } from "./served-member.ts";
 import { registerWatch, type WatchServiceOptions, type WatchStreamsGauge } from "./watch.ts";
@@ -41,7 +41,7 @@ export function createServices(member: ServedMember, options: ServiceOptions): S
     timers: options.timers,
     intervalMs: options.electionTimeoutMs,
   });
-  const endless = new EndlessStreams(options.timers);
+  const endless = new LongLivedStreams(options.timers);
   const watchStreams = registerWatch(routes, member, { ...options, leaderMonitor, endless });
   registerLease(routes, member, { ...options, leaderMonitor, endless });
   registerCluster(routes, member, options);

@@ -22,11 +22,11 @@ import type { RunSliced } from "./maintenance.ts";
 import { streamRange } from "./range-stream.ts";
 import type { ServedMember } from "./served-member.ts";
 import {
+  afterTokenApplied,
   failCall,
   failStream,
   gateError,
   learnerGate,
-  onceKnown,
   streamGate,
   unary,
   unaryGate,
@@ -37,7 +37,7 @@ const service = "/etcdserverpb.KV";
 export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: RunSliced): void {
   const { store, headers } = member;
 
-  const answerRange = (
+  const respondToRange = (
     request: etcdserverpb.RangeRequest,
     call: UnaryCall,
     sinceMs: number,
@@ -51,13 +51,13 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     try {
       const caller = member.callers.of(call);
       if (caller !== null) store.auth.checkRange(caller, request);
-      const answer = store.smallRange(request);
-      if (answer === null) {
+      const response = store.smallRange(request);
+      if (response === null) {
         const kept = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() };
         member.reads.serve(kept, largeReadCaller(member, call, call, ended));
         return;
       }
-      call.respondJoined(headers.field(answer.revision, member.appliedTerm), answer.body);
+      call.respondJoined(headers.field(response.revision, member.appliedTerm), response.body);
       member.timing.rangeHeld(ended(true));
     } catch (error) {
       failCall(member, call, error);
@@ -65,29 +65,29 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     }
   };
 
-  const answerSerializable = (bytes: Uint8Array, call: UnaryCall): void =>
-    answerRange(etcdserverpb.decodeRangeRequest(bytes), call, member.nowMs);
+  const serveSerializable = (bytes: Uint8Array, call: UnaryCall): void =>
+    respondToRange(etcdserverpb.decodeRangeRequest(bytes), call, member.nowMs);
 
   routes.unary(`${service}/Range`, (bytes, call) => {
     try {
       let request = etcdserverpb.decodeRangeRequest(bytes);
       const gate = request.serializable ? learnerGate : unaryGate;
-      const refusal = gateError(member, call, gate);
-      if (refusal !== null) throw refusal;
+      const rejection = gateError(member, call, gate);
+      if (rejection !== null) throw rejection;
       checkRange(request);
-      if (request.serializable && member.callers.isEarly(call)) {
-        onceKnown(member, call, bytes, answerSerializable);
+      if (request.serializable && member.callers.isTokenPending(call)) {
+        afterTokenApplied(member, call, bytes, serveSerializable);
         return;
       }
       const sinceMs = member.nowMs;
       if (request.serializable || member.canReadNow) {
-        answerRange(request, call, sinceMs);
+        respondToRange(request, call, sinceMs);
         return;
       }
       // The decoded request holds views that are valid only until this handler returns.
       request = etcdserverpb.decodeRangeRequest(bytes.slice());
       member.afterReadIndex((error) => {
-        if (error === null) answerRange(request, call, sinceMs);
+        if (error === null) respondToRange(request, call, sinceMs);
         else failCall(member, call, error);
       });
     } catch (error) {
@@ -105,9 +105,9 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
   };
   routes.unary(`${service}/Put`, (bytes, call) => {
     try {
-      const refusal = gateError(member, call, unaryGate);
-      if (refusal !== null) throw refusal;
-      onceKnown(member, call, bytes, proposePut);
+      const rejection = gateError(member, call, unaryGate);
+      if (rejection !== null) throw rejection;
+      afterTokenApplied(member, call, bytes, proposePut);
     } catch (error) {
       failCall(member, call, error);
     }
@@ -128,7 +128,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
    * @param bytes - the encoded request. Both it and `request` are valid only until this function
    *   returns.
    */
-  const answerTxn = (
+  const respondToTxn = (
     request: etcdserverpb.TxnRequest,
     call: UnaryCall,
     bytes: Uint8Array,
@@ -153,14 +153,14 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       return;
     }
     if (isSerializableTxn(request) || member.canReadNow) {
-      answerTxn(request, call, bytes);
+      respondToTxn(request, call, bytes);
       return;
     }
     const kept = bytes.slice();
     member.afterReadIndex((error) => {
       try {
         if (error !== null) throw error;
-        answerTxn(etcdserverpb.decodeTxnRequest(kept), call, kept);
+        respondToTxn(etcdserverpb.decodeTxnRequest(kept), call, kept);
       } catch (cause) {
         failCall(member, call, cause);
       }
@@ -178,8 +178,8 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
 
   routes.serverStream(`${service}/RangeStream`, (bytes, call) => {
     try {
-      const refusal = gateError(member, call, streamGate);
-      if (refusal !== null) throw refusal;
+      const rejection = gateError(member, call, streamGate);
+      if (rejection !== null) throw rejection;
       const request = etcdserverpb.decodeRangeRequest(bytes.slice());
       checkRange(request);
       const start = (error: RequestError | null): void => {
@@ -190,7 +190,8 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
           failStream(member, call, cause);
         }
       };
-      if (member.canReadNow || (request.serializable && !member.callers.isEarly(call))) start(null);
+      if (member.canReadNow || (request.serializable && !member.callers.isTokenPending(call)))
+        start(null);
       else member.afterReadIndex(start);
     } catch (error) {
       failStream(member, call, error);

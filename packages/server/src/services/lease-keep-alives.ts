@@ -44,7 +44,7 @@ export class LeaseKeepAlives {
 
   #take(bytes: Uint8Array): void {
     const member = this.#member;
-    if (!member.callers.isEarly(this.#call) && member.isTicking) {
+    if (!member.callers.isTokenPending(this.#call) && member.isTicking) {
       this.#renew(bytes);
       return;
     }
@@ -79,7 +79,7 @@ export class LeaseKeepAlives {
         ? "checkpointed"
         : store.lessor.renew(ID, this.#nowMs());
       if (typeof outcome === "number") {
-        this.#answer(ID, outcome, header);
+        this.#respond(ID, outcome, header);
         return;
       }
       this.#begin();
@@ -89,7 +89,7 @@ export class LeaseKeepAlives {
           if (isLeaseNotFound(error)) return 0;
           throw error;
         })
-        .then((ttl) => this.#answerLater(ID, ttl, header))
+        .then((ttl) => this.#respondLater(ID, ttl, header))
         .catch((error: unknown) => this.#fail(error));
     } catch (error) {
       this.#fail(error);
@@ -101,14 +101,14 @@ export class LeaseKeepAlives {
     this.#call.pauseReading();
   }
 
-  #answer(ID: bigint, TTL: number, header: Uint8Array): void {
+  #respond(ID: bigint, TTL: number, header: Uint8Array): void {
     const body = etcdserverpb.encodeLeaseKeepAliveResponse({ ID, TTL });
     if (!this.#call.sendJoined(header, body)) this.#call.pauseReading();
   }
 
-  #answerLater(ID: bigint, TTL: number, header: Uint8Array): void {
+  #respondLater(ID: bigint, TTL: number, header: Uint8Array): void {
     this.#isBusy = false;
-    this.#answer(ID, TTL, header);
+    this.#respond(ID, TTL, header);
     this.#goOn();
   }
 

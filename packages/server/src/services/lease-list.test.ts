@@ -8,9 +8,9 @@ import { GrpcRoutes, type UnaryHandler } from "@kvorum/http2";
 import { authpb, etcdserverpb, RequestError } from "@kvorum/proto";
 import { AuthField, RequestField } from "@kvorum/store";
 import { RecordedCall, ServedMemberAlone } from "../testing/served-member-alone.ts";
-import { EndlessStreams } from "./endless-streams.ts";
 import { LeaderMonitor } from "./leader-monitor.ts";
 import { registerLease } from "./lease.ts";
+import { LongLivedStreams } from "./long-lived-streams.ts";
 
 const MANY = 5000;
 
@@ -41,7 +41,7 @@ class Site {
       },
       nowMs: () => 0,
       leaderMonitor: new LeaderMonitor(this.member, { timers: new FakeTime(), intervalMs: 1000 }),
-      endless: new EndlessStreams(new FakeTime()),
+      endless: new LongLivedStreams(new FakeTime()),
     });
     for (let i = 1; i <= leasesCount; i++) this.grant(BigInt(i), 100_000 - i);
   }

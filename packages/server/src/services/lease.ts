@@ -11,10 +11,10 @@ import {
   visitPackedKeys,
 } from "@kvorum/store";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
-import type { EndlessStreams } from "./endless-streams.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
 import { isLeaseNotFound, LeaseKeepAlives } from "./lease-keep-alives.ts";
-import { respondInPieces } from "./long-answer.ts";
+import type { LongLivedStreams } from "./long-lived-streams.ts";
+import { respondInChunks } from "./long-response.ts";
 import type { RunSliced } from "./maintenance.ts";
 import { runRepeatable } from "./repeatable-job.ts";
 import type { ServedMember } from "./served-member.ts";
@@ -26,7 +26,7 @@ export interface LeaseServiceOptions {
   /** Returns the current monotonic time. */
   readonly nowMs: () => number;
   readonly leaderMonitor: LeaderMonitor;
-  readonly endless: EndlessStreams;
+  readonly endless: LongLivedStreams;
   readonly runSliced: RunSliced;
 }
 
@@ -69,9 +69,9 @@ export function registerLease(
   );
 
   routes.bidiStream(`${service}/LeaseKeepAlive`, (call) => {
-    const refusal = gateError(member, call, streamGate);
-    if (refusal !== null) {
-      call.fail(refusal.status, refusal.message);
+    const rejection = gateError(member, call, streamGate);
+    if (rejection !== null) {
+      call.fail(rejection.status, rejection.message);
       return;
     }
     options.leaderMonitor.guard(call, () => {});
@@ -93,28 +93,28 @@ export function registerLease(
       }
       const fail = (error: unknown): void => failCall(member, call, error);
       const respond = (
-        answer: Parameters<typeof etcdserverpb.encodeLeaseTimeToLiveResponse>[0],
+        response: Parameters<typeof etcdserverpb.encodeLeaseTimeToLiveResponse>[0],
         packedKeys = EMPTY_BYTES,
       ): void => {
         const header = headers.field(store.revision, member.appliedTerm);
-        const fields = etcdserverpb.encodeLeaseTimeToLiveResponse(answer);
+        const fields = etcdserverpb.encodeLeaseTimeToLiveResponse(response);
         const message = { head: concatBytes([header, fields]), body: packedKeys };
-        respondInPieces(call, message, { runSliced: options.runSliced, failed: fail });
+        respondInChunks(call, message, { runSliced: options.runSliced, failed: fail });
       };
       member.leases
         .timeToLive({ id: ID, keys }, () => call.isOpen)
         .then(
           (lease) => {
-            const answer = (): void =>
+            const finish = (): void =>
               respond({ ID, TTL: lease.ttl, grantedTTL: lease.grantedTtl }, lease.packedKeys);
             if (caller === null || !keys) {
-              answer();
+              finish();
               return;
             }
             // The leader may know of keys that are not attached locally yet, and the caller's
             // permissions must not have changed while it waited.
             const check = (): Generator<void, void> => checkKeys(caller, lease.packedKeys);
-            call.onCancel(runRepeatable(options.runSliced, check, answer, fail));
+            call.onCancel(runRepeatable(options.runSliced, check, finish, fail));
           },
           (error: unknown) => {
             if (!isLeaseNotFound(error)) throw error;
@@ -134,17 +134,17 @@ export function registerLease(
       const caller = member.callers.known(call);
       const list = (): Generator<void, LongMessage> => listLeases(member, caller);
       const fail = (error: unknown): void => failCall(member, call, error);
-      const answer = (message: LongMessage): void =>
-        respondInPieces(call, message, { runSliced: options.runSliced, failed: fail });
+      const respond = (message: LongMessage): void =>
+        respondInChunks(call, message, { runSliced: options.runSliced, failed: fail });
       // List a small number of leases synchronously rather than queue behind other jobs.
       if (store.lessor.counters.leasesCount <= store.readSizes.smallKeys) {
-        answer(finishSteps(list()));
-      } else call.onCancel(runRepeatable(options.runSliced, list, answer, fail));
+        respond(finishSteps(list()));
+      } else call.onCancel(runRepeatable(options.runSliced, list, respond, fail));
     },
   );
 }
 
-type LongMessage = Parameters<typeof respondInPieces>[1];
+type LongMessage = Parameters<typeof respondInChunks>[1];
 
 /** Builds the LeaseLeases response from the state at the generator's first step. */
 function* listLeases(member: ServedMember, caller: Caller | null): Generator<void, LongMessage> {

@@ -22,4 +22,4 @@ export const OWN_LEASE_TTL_SECONDS = 60;
  * Maximum number of successive leaders that a call tries before it fails, each for up to the
  * request timeout.
  */
-export const MAX_LEADERS_ASKED = 4;
+export const MAX_LEADERS_TRIED = 4;

@@ -150,16 +150,16 @@ export function registerMaintenance(
       if (leaderId !== member.id) throw new RequestError("NotLeader");
       const target = store.members.get(request.targetID);
       if (target === undefined || target.isLearner) throw new RequestError("BadLeaderTransferee");
-      const answer = (): void => call.respond(etcdserverpb.encodeMoveLeaderResponse({}));
-      if (target.id === member.id) answer();
-      else call.onCancel(member.transferLeadership(target.id, answer));
+      const respond = (): void => call.respond(etcdserverpb.encodeMoveLeaderResponse({}));
+      if (target.id === member.id) respond();
+      else call.onCancel(member.transferLeadership(target.id, respond));
     },
   );
 
   routes.serverStream(`${service}/Snapshot`, (bytes, call) => {
     try {
-      const refusal = gateError(member, call, learnerStreamGate);
-      if (refusal !== null) throw refusal;
+      const rejection = gateError(member, call, learnerStreamGate);
+      if (rejection !== null) throw rejection;
       etcdserverpb.decodeSnapshotRequest(bytes);
       onceKnownStream(member, call, bytes, () => {
         member.callers.admin(call);
@@ -206,7 +206,7 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
     goOn();
   });
   call.onDrain(() => goOn());
-  const hasRoom = (): Promise<void> =>
+  const hasCapacity = (): Promise<void> =>
     new Promise((resolve) => {
       goOn = resolve;
     });
@@ -228,7 +228,7 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
       digest.update(blob);
       const remainingBytes = database.sizeBytes - offset;
       const message = etcdserverpb.encodeSnapshotResponse({ remainingBytes, blob, version });
-      if (!call.send(message)) await hasRoom();
+      if (!call.send(message)) await hasCapacity();
       else if (offset % SNAPSHOT_TURN_BYTES === 0) {
         await new Promise<void>((resolve) => systemTimers.soon(resolve));
       }

@@ -6,7 +6,7 @@
 import type { UnaryCall } from "@kvorum/http2";
 import type { ExportedDatabase, LargeReads, Leases, MemberStatus } from "@kvorum/member";
 import type { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
-import type { Answer, Caller, ReconfigurationView, Store } from "@kvorum/store";
+import type { Caller, ReconfigurationView, Store, StoreResponse } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
 import type { Callers } from "../auth/callers.ts";
 import type { HeapBudget } from "../memory/heap-budget.ts";
@@ -61,7 +61,7 @@ export interface ServedMember {
     field: number,
     request: Uint8Array,
     settled: (
-      ...outcome: [error: RequestError, answer: null] | [error: null, answer: Answer]
+      ...outcome: [error: RequestError, response: null] | [error: null, response: StoreResponse]
     ) => void,
     isWanted?: () => boolean,
   ): void;

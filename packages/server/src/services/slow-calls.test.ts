@@ -27,8 +27,8 @@ function logged(call: Partial<SlowCall>): { [name: string]: unknown } {
       durationMs: 301.25,
       request,
       requestBytes: request?.length ?? 0,
-      answer: null,
-      answerBytes: 0,
+      response: null,
+      responseBytes: 0,
       ...call,
     },
     log,
@@ -49,7 +49,7 @@ test("CallLog warns of slow calls, and has a line for each while the level is de
   const ended = (durationMs: number): void => {
     if (durationMs <= calls.overMs) return;
     const path = "/etcdserverpb.Lease/LeaseGrant";
-    const nothing = { request: null, requestBytes: 0, answer: null, answerBytes: 0 };
+    const nothing = { request: null, requestBytes: 0, response: null, responseBytes: 0 };
     calls.ended({ path, address: "127.0.0.1:5000", durationMs, ...nothing });
   };
   ended(1);
@@ -66,7 +66,7 @@ const key = utf8ToBytes("slow-key");
 
 test("logSlowCall() names a put by its key and the size of its value, as etcd does", () => {
   const request = etcdserverpb.encodePutRequest({ key, value: utf8ToBytes("secret"), lease: 7n });
-  const { level, msg, ts: _, caller: __, ...fields } = logged({ request, answerBytes: 28 });
+  const { level, msg, ts: _, caller: __, ...fields } = logged({ request, responseBytes: 28 });
   assert.deepEqual([level, msg], ["warn", "request stats"]);
   assert.deepEqual(fields, {
     "start time": "2025-12-31T23:59:59.698Z",
@@ -85,7 +85,7 @@ test("logSlowCall() counts what a range found and what a transaction ran", () =>
   const range = logged({
     path: "/etcdserverpb.KV/Range",
     request: etcdserverpb.encodeRangeRequest({ key, limit: 3, sortOrder: 2, keysOnly: true }),
-    answer: etcdserverpb.encodeRangeResponse({ kvs: [{ key }, { key }], count: 9 }),
+    response: etcdserverpb.encodeRangeResponse({ kvs: [{ key }, { key }], count: 9 }),
   });
   assert.equal(
     range["request content"],
@@ -99,8 +99,8 @@ test("logSlowCall() counts what a range found and what a transaction ran", () =>
     request: etcdserverpb.encodeTxnRequest({ success: [get], failure: [get, get] }),
   };
   assert.equal(logged(transaction)["request count"], 2);
-  const answer = etcdserverpb.encodeTxnResponse({ succeeded: true });
-  const done = logged({ ...transaction, answer });
+  const response = etcdserverpb.encodeTxnResponse({ succeeded: true });
+  const done = logged({ ...transaction, response });
   assert.equal(done["request count"], 1);
   assert.match(
     String(done["request content"]),

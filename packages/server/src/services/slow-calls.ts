@@ -56,23 +56,23 @@ export function logSlowCall(
     "request count": counted ? changesCount(call) : -1,
     "request size": counted ? call.requestBytes : -1,
     "response count": counted ? keysCount(call) : -1,
-    "response size": counted ? call.answerBytes : -1,
+    "response size": counted ? call.responseBytes : -1,
     "request content": counted && request !== null ? requestText(descriptor, request) : "",
   });
 }
 
 /** Returns the number of operations that a transaction ran, 1 for a put, and 0 otherwise. */
-function changesCount({ path, request, answer }: SlowCall): number {
+function changesCount({ path, request, response }: SlowCall): number {
   if (path !== "/etcdserverpb.KV/Txn") return path === "/etcdserverpb.KV/Put" ? 1 : 0;
-  const hasSucceeded = answer !== null && firstField(answer, 2) === 1;
+  const hasSucceeded = response !== null && firstField(response, 2) === 1;
   return request === null ? 0 : fieldsCount(request, hasSucceeded ? 2 : 3);
 }
 
 /** Returns the number of keys that a range returned or a delete removed. */
-function keysCount({ path, answer }: SlowCall): number {
-  if (answer === null) return 0;
-  if (path === "/etcdserverpb.KV/Range") return fieldsCount(answer, 2);
-  return path === "/etcdserverpb.KV/DeleteRange" ? firstField(answer, 2) : 0;
+function keysCount({ path, response }: SlowCall): number {
+  if (response === null) return 0;
+  if (path === "/etcdserverpb.KV/Range") return fieldsCount(response, 2);
+  return path === "/etcdserverpb.KV/DeleteRange" ? firstField(response, 2) : 0;
 }
 
 /** Counts the occurrences of a field in a possibly truncated message. */

@@ -6,8 +6,8 @@
 import type { CallContext, GrpcRoutes, StreamCall, UnaryCall } from "@kvorum/http2";
 import { DecodeError, GrpcStatus, RequestError } from "@kvorum/proto";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
-import { InnerCall } from "./inner-calls.ts";
-import { MAX_LEADERS_ASKED } from "./limits.ts";
+import { MAX_LEADERS_TRIED } from "./limits.ts";
+import { InnerCall } from "./local-calls.ts";
 import type { ServedMember } from "./served-member.ts";
 
 export interface Gate {
@@ -32,8 +32,8 @@ export function gateError(
 ): RequestError | null {
   if (call instanceof InnerCall) return null;
   if (member.isLearner && !gate.learner) return new RequestError("NotSupportedForLearner");
-  const refusal = member.clientRequests.count(gate.type, call.metadata("client-api-version"));
-  if (refusal !== null) return refusal;
+  const rejection = member.clientRequests.count(gate.type, call.metadata("client-api-version"));
+  if (rejection !== null) return rejection;
   if (!member.hasLeader && call.metadata("hasleader") === "true") {
     return new RequestError("NoLeader");
   }
@@ -47,15 +47,15 @@ export function gateError(
  * Calls back after a read index, retrying with the next leader if the leader changes. For calls
  * that Go clients do not retry and that have had no effect yet.
  */
-export function afterPatientReadIndex(
+export function readIndexWithRetry(
   member: Pick<ServedMember, "afterReadIndex">,
   call: Pick<CallContext, "isOpen">,
   callback: (error: RequestError | null) => void,
-  leadersLeft: number = MAX_LEADERS_ASKED,
+  leadersLeft: number = MAX_LEADERS_TRIED,
 ): void {
   member.afterReadIndex((error) => {
     if (error?.code === "LeaderChanged" && leadersLeft > 1 && call.isOpen) {
-      afterPatientReadIndex(member, call, callback, leadersLeft - 1);
+      readIndexWithRetry(member, call, callback, leadersLeft - 1);
     } else callback(error);
   });
 }
@@ -65,18 +65,18 @@ export function afterPatientReadIndex(
  * this member has applied the entry that the token depends on. The bytes passed to `run` are valid
  * only until it returns.
  */
-export function onceKnown(
+export function afterTokenApplied(
   member: ServedMember,
   call: UnaryCall,
   bytes: Uint8Array,
   run: (bytes: Uint8Array, call: UnaryCall) => void,
 ): void {
-  if (!member.callers.isEarly(call)) {
+  if (!member.callers.isTokenPending(call)) {
     run(bytes, call);
     return;
   }
   const kept = bytes.slice();
-  afterPatientReadIndex(member, call, (error) => {
+  readIndexWithRetry(member, call, (error) => {
     try {
       if (error !== null) throw error;
       run(kept, call);
@@ -86,14 +86,14 @@ export function onceKnown(
   });
 }
 
-/** Like `onceKnown`, for a call with a streaming response. */
+/** Like `afterTokenApplied`, for a call with a streaming response. */
 export function onceKnownStream(
   member: ServedMember,
   call: StreamCall,
   bytes: Uint8Array,
   run: (bytes: Uint8Array) => void,
 ): void {
-  if (!member.callers.isEarly(call)) {
+  if (!member.callers.isTokenPending(call)) {
     run(bytes);
     return;
   }
@@ -159,9 +159,9 @@ export function unary<Request>(
   const run = (bytes: Uint8Array, call: UnaryCall): void => handle(decode(bytes), call, bytes);
   routes.unary(path, (bytes, call) => {
     try {
-      const refusal = gateError(member, call, gate);
-      if (refusal !== null) throw refusal;
-      onceKnown(member, call, bytes, run);
+      const rejection = gateError(member, call, gate);
+      if (rejection !== null) throw rejection;
+      afterTokenApplied(member, call, bytes, run);
     } catch (error) {
       failCall(member, call, error);
     }

@@ -22,9 +22,9 @@ import {
   watchRefusal,
 } from "@kvorum/store";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
-import type { EndlessStreams } from "./endless-streams.ts";
-import { InnerCall } from "./inner-calls.ts";
 import type { LeaderMonitor } from "./leader-monitor.ts";
+import { InnerCall } from "./local-calls.ts";
+import type { LongLivedStreams } from "./long-lived-streams.ts";
 import type { ServedMember } from "./served-member.ts";
 import { failStream, gateError, streamGate } from "./unary.ts";
 
@@ -47,7 +47,7 @@ const FIRST_KEY = new Uint8Array(1);
 
 export interface WatchServiceOptions {
   readonly leaderMonitor: LeaderMonitor;
-  readonly endless: EndlessStreams;
+  readonly endless: LongLivedStreams;
   readonly timers: Timers;
   /** The interval between progress notifications for an idle watcher, before jitter. */
   readonly progressNotifyIntervalMs: number;
@@ -66,9 +66,9 @@ export function registerWatch(
 ): WatchStreamsGauge {
   const gauge: WatchStreamsGauge = { openStreams: 0 };
   routes.bidiStream(PATH, (call) => {
-    const refusal = gateError(member, call, streamGate);
-    if (refusal !== null) {
-      call.fail(refusal.status, refusal.message);
+    const rejection = gateError(member, call, streamGate);
+    if (rejection !== null) {
+      call.fail(rejection.status, rejection.message);
       return;
     }
     gauge.openStreams++;
@@ -164,7 +164,7 @@ class WatchStream {
       else this.#fail(new RequestError("TooManyRequests"));
       return;
     }
-    if (this.#member.callers.isEarly(this.#call)) this.#waitForToken(bytes);
+    if (this.#member.callers.isTokenPending(this.#call)) this.#waitForToken(bytes);
     else this.#handle(bytes);
   }
 
@@ -239,13 +239,18 @@ class WatchStream {
       (request.watchId === NO_WATCH_ID || this.#watchers.has(request.watchId))
         ? DUPLICATE_WATCH_ID
         : null;
-    const refusal =
+    const rejection =
       this.#permissionRefusal(request) ??
       watchRefusal(request) ??
       cancelReason ??
       this.#memoryRefusal(request);
-    if (refusal !== null) {
-      this.respond({ watchId: NO_WATCH_ID, created: true, canceled: true, cancelReason: refusal });
+    if (rejection !== null) {
+      this.respond({
+        watchId: NO_WATCH_ID,
+        created: true,
+        canceled: true,
+        cancelReason: rejection,
+      });
       return;
     }
     let id = request.watchId;
@@ -333,7 +338,7 @@ class StreamWatcher implements WatchSink {
     if (stream.isBlocked) return false;
     this.isIdle = false;
     const header = stream.header(batch.headerRevision);
-    const pieces = this.#mayFragment
+    const chunks = this.#mayFragment
       ? fragmentEvents({
           events: batch.events,
           eventsCount: batch.eventsCount,
@@ -341,13 +346,13 @@ class StreamWatcher implements WatchSink {
           thresholdBytes: stream.fragmentBytes,
         })
       : null;
-    if (pieces === null) {
+    if (chunks === null) {
       stream.send(joinHead(header, this.#idField, NOTHING), batch.events);
       return true;
     }
-    const last = pieces.length - 1;
+    const last = chunks.length - 1;
     for (let i = 0; i <= last; i++) {
-      stream.send(joinHead(header, this.#idField, i < last ? FRAGMENT : NOTHING), pieces[i]!);
+      stream.send(joinHead(header, this.#idField, i < last ? FRAGMENT : NOTHING), chunks[i]!);
     }
     return true;
   }

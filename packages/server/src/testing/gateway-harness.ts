@@ -11,7 +11,7 @@ import type { ServerConfig } from "../config/server-config.ts";
 import type { HttpEndpoint } from "../http/http-endpoint.ts";
 import type { AlarmKind, MemberProbe } from "../http/member-probe.ts";
 import { RouteTable } from "../http/route-table.ts";
-import { createHttpEdges, type HttpEdges } from "../http-edges.ts";
+import { createHttpEdges, type HttpServers } from "../http-servers.ts";
 import { createServerMetrics, type ServerMetrics } from "../metrics/families.ts";
 
 /** Timers that the test lets run out. */
@@ -95,7 +95,7 @@ export class FakeProbe implements MemberProbe {
   }
 }
 
-export interface Answer {
+export interface HarnessResponse {
   readonly status: number;
   /** As the server spelled and ordered them. */
   readonly headers: readonly (readonly [string, string])[];
@@ -110,7 +110,7 @@ export class Harness {
   readonly registry = new MetricsRegistry();
   readonly metrics: ServerMetrics = createServerMetrics(this.registry);
   readonly logLines: string[] = [];
-  readonly edges: HttpEdges;
+  readonly edges: HttpServers;
   readonly ports: { client: number; metrics: number; peer: number } = {
     client: 0,
     metrics: 0,
@@ -193,7 +193,7 @@ export class Harness {
     method: string,
     target: string,
     options: { headers?: { [name: string]: string }; body?: string | Uint8Array } = {},
-  ): Promise<Answer> {
+  ): Promise<HarnessResponse> {
     const body = Buffer.from(options.body ?? "");
     const headers: { [name: string]: string } = { Host: "127.0.0.1", Connection: "close" };
     Object.assign(headers, options.headers);
@@ -203,22 +203,22 @@ export class Harness {
     return this.raw(port, Buffer.concat([Buffer.from(`${head}\r\n`), body]));
   }
 
-  post(target: string, body: string | Uint8Array, headers = {}): Promise<Answer> {
+  post(target: string, body: string | Uint8Array, headers = {}): Promise<HarnessResponse> {
     return this.request(this.ports.client, "POST", target, { headers, body });
   }
 
-  get(target: string, headers = {}): Promise<Answer> {
+  get(target: string, headers = {}): Promise<HarnessResponse> {
     return this.request(this.ports.client, "GET", target, { headers });
   }
 
   /** Sends bytes and reads until the server closes. */
-  raw(port: number, bytes: Uint8Array): Promise<Answer> {
+  raw(port: number, bytes: Uint8Array): Promise<HarnessResponse> {
     return new Promise((resolve, reject) => {
       const socket = net.connect(port, "127.0.0.1");
       const chunks: Buffer[] = [];
       socket.on("error", reject);
       socket.on("data", (chunk) => chunks.push(chunk));
-      socket.on("close", () => resolve(parseAnswer(Buffer.concat(chunks))));
+      socket.on("close", () => resolve(parseResponse(Buffer.concat(chunks))));
       socket.write(bytes);
     });
   }
@@ -255,7 +255,7 @@ export class OpenConnection {
   }
 }
 
-export function parseAnswer(bytes: Buffer): Answer {
+export function parseResponse(bytes: Buffer): HarnessResponse {
   const end = bytes.indexOf("\r\n\r\n");
   const [statusLine, ...lines] = bytes.toString("latin1", 0, end).split("\r\n");
   const headers = lines.map((line): readonly [string, string] => {
@@ -288,6 +288,6 @@ function unchunk(bytes: Buffer): Buffer {
   return Buffer.concat(parts);
 }
 
-export function headerOf(answer: Answer, name: string): string | undefined {
-  return answer.headers.find(([one]) => one.toLowerCase() === name.toLowerCase())?.[1];
+export function headerOf(response: HarnessResponse, name: string): string | undefined {
+  return response.headers.find(([one]) => one.toLowerCase() === name.toLowerCase())?.[1];
 }

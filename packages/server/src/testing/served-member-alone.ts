@@ -18,7 +18,7 @@ import { RequestIds } from "@kvorum/member";
 import { PeerLease } from "@kvorum/peer";
 import { type etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import { MemoryBackend } from "@kvorum/storage";
-import type { Answer } from "@kvorum/store";
+import type { StoreResponse } from "@kvorum/store";
 import { type ApplyOutcome, type Caller, finishSteps, Store, wrapRequest } from "@kvorum/store";
 import { LoopHolds, MetricsRegistry } from "@kvorum/telemetry";
 import { Callers } from "../auth/callers.ts";
@@ -63,7 +63,7 @@ export class ServedMemberAlone implements ServedMember {
   readonly loggedErrors: string[] = [];
   readonly reads: ServedMember["reads"] = {
     serve: (request, caller) =>
-      answerAtOnce(
+      respondImmediately(
         "key" in request ? this.store.range(request) : this.store.txnReadOnly(request),
         caller,
       ),
@@ -147,15 +147,15 @@ export class ServedMemberAlone implements ServedMember {
   }
 
   proposeCall(field: number, request: Uint8Array, call: UnaryCall, caller: Caller | null): void {
-    const { answer, error } = this.apply(field, request, this.callers.ofEntry(call, caller));
-    if (answer !== null) {
-      call.respondJoined(this.headers.field(answer.revision, this.appliedTerm), answer.body);
+    const { response, error } = this.apply(field, request, this.callers.ofEntry(call, caller));
+    if (response !== null) {
+      call.respondJoined(this.headers.field(response.revision, this.appliedTerm), response.body);
     } else if (error !== null) call.fail(error.status, error.message);
   }
 
   propose: ServedMember["propose"] = (field, request, settled) => {
-    const { answer, error } = this.apply(field, request, null);
-    if (answer !== null) settled(null, answer);
+    const { response, error } = this.apply(field, request, null);
+    if (response !== null) settled(null, response);
     else settled(error ?? new RequestError("Stopped"), null);
   };
 
@@ -370,7 +370,10 @@ export class RecordedCall implements UnaryCall, StreamCall, CallContext, CallRec
   }
 }
 
-function answerAtOnce({ revision, body }: Answer, { call, header, ended }: LargeReadCaller): void {
+function respondImmediately(
+  { revision, body }: StoreResponse,
+  { call, header, ended }: LargeReadCaller,
+): void {
   const head = header(revision);
   call.respondInParts(head.length + body.length);
   call.respondPart(head);

@@ -15,7 +15,7 @@ import {
 import { testConfig } from "../testing/test-server.ts";
 import { createTls } from "./create-tls.ts";
 import { peerDialing } from "./peer-dialing.ts";
-import { anyProtocol, noFiles, openSite, recordingLogger, tlsTime } from "./testing/tls-site.ts";
+import { anyProtocol, noFiles, openSite, recordingLogger, tlsTime } from "./testing/tls-fixture.ts";
 
 const cases = buildMatrix();
 

@@ -7,7 +7,7 @@ import { connectTls, type TlsSettings } from "@kvorum/net";
 import type { TlsFiles } from "../config/server-config.ts";
 import { testConfig } from "../testing/test-server.ts";
 import { createTls, type MemberTls, type TlsPorts } from "./create-tls.ts";
-import { Authority, type Issued, isAuthority } from "./testing/authority.ts";
+import { Authority, type Issued, isCa } from "./testing/authority.ts";
 import {
   type LogLine,
   openSite,
@@ -16,7 +16,7 @@ import {
   tlsTime,
   visit,
   writePair,
-} from "./testing/tls-site.ts";
+} from "./testing/tls-fixture.ts";
 
 let authority: Authority;
 let pairOf: Issued;
@@ -117,7 +117,7 @@ test("createTls() makes certificates of its own once, as etcd makes them", async
   const peer = new X509Certificate(pem);
   assert.equal(peer.subject, "O=etcd");
   assert.equal(peer.subjectAltName, "IP Address:0:0:0:0:0:0:0:1");
-  assert.equal(isAuthority(pem), true);
+  assert.equal(isCa(pem), true);
   assert.deepEqual(peer.keyUsage, ["1.3.6.1.5.5.7.3.1"]);
   assert.equal(peer.publicKey.asymmetricKeyDetails?.namedCurve, "secp521r1");
   const days = (Date.parse(peer.validTo) - Date.parse(peer.validFrom)) / 86_400_000;
@@ -325,5 +325,5 @@ test("dialPeer() does not verify anybody with auto-TLS", async (t) => {
   const site = await openSite(t, { files: pair });
   const { tls } = await make(join(directory, "data"), "--peer-auto-tls");
   assert.equal(await dial(site.port, tls.dialPeer(), "elsewhere"), "ok");
-  assert.match((await visit(site.port)).answer, /secure$/);
+  assert.match((await visit(site.port)).response, /secure$/);
 });

@@ -11,7 +11,7 @@ import { checkRevocation } from "./client-identity.ts";
 import { RevocationList } from "./revocation-list.ts";
 import { revokedSerials } from "./revoked-serials.ts";
 import { Authority } from "./testing/authority.ts";
-import { temporaryDirectory } from "./testing/tls-site.ts";
+import { temporaryDirectory } from "./testing/tls-fixture.ts";
 
 test("RevocationList reads both formats, again when the file changes", async (t) => {
   const path = join(temporaryDirectory(t), "crl");

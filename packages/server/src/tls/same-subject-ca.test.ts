@@ -13,7 +13,7 @@ import {
   until,
   visit,
   writePair,
-} from "./testing/tls-site.ts";
+} from "./testing/tls-fixture.ts";
 
 const NAME = "etcd";
 const names = ["127.0.0.1"];
@@ -44,7 +44,7 @@ const served = /\r\n\r\nsecure$/;
 
 test("a client is accepted and identified by its common name", async (t) => {
   const { port, served: clients } = await site(t);
-  assert.match((await visit(port, await issue())).answer, served);
+  assert.match((await visit(port, await issue())).response, served);
   assert.deepEqual(clients, [NAME]);
 });
 
@@ -61,10 +61,10 @@ test("a client is rejected if another CA of that name signed it, or if it is inv
     await issue({ names: ["127.0.0.9"] }),
   ];
   for (const [index, { cert, key }] of wrong.entries()) {
-    assert.doesNotMatch((await visit(port, { cert, key })).answer, served, `client ${index}`);
+    assert.doesNotMatch((await visit(port, { cert, key })).response, served, `client ${index}`);
     await until(() => lines.length > index);
   }
-  assert.doesNotMatch((await visit(port)).answer, served, "a client without a certificate");
+  assert.doesNotMatch((await visit(port)).response, served, "a client without a certificate");
   assert.deepEqual(clients, []);
   assert.match(
     lines[0]!.error!,
@@ -75,7 +75,7 @@ test("a client is rejected if another CA of that name signed it, or if it is inv
 test("the first connection succeeds even if the member has an ordinary certificate", async (t) => {
   const { port } = await site(t, await issue({ commonName: "m1" }));
   const client = await issue();
-  assert.match((await visit(port, client)).answer, served);
+  assert.match((await visit(port, client)).response, served);
 });
 
 /** "ok", or the code of what ended the connection. */

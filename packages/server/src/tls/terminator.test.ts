@@ -15,7 +15,7 @@ import {
   until,
   visit,
   writePair,
-} from "./testing/tls-site.ts";
+} from "./testing/tls-fixture.ts";
 
 let authority: Authority;
 let server: Issued;
@@ -46,8 +46,11 @@ const clientHello = Buffer.from([0x16, 0x03, 0x01, 0x02, 0x00]);
 test("a listener serves HTTP/1.1, HTTP/2 and clients without ALPN on one secure port", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   for (const ALPNProtocols of [["http/1.1"], undefined]) {
-    const { answer } = await visit(site.port, ALPNProtocols === undefined ? {} : { ALPNProtocols });
-    assert.match(answer, ok);
+    const { response } = await visit(
+      site.port,
+      ALPNProtocols === undefined ? {} : { ALPNProtocols },
+    );
+    assert.match(response, ok);
   }
   const h2 = await visit(site.port, {
     ALPNProtocols: ["h2", "http/1.1"],
@@ -55,7 +58,7 @@ test("a listener serves HTTP/1.1, HTTP/2 and clients without ALPN on one secure 
   });
   assert.equal(h2.alpn, "h2");
   // The server's SETTINGS frame.
-  assert.equal(h2.answer.charCodeAt(3), 4);
+  assert.equal(h2.response.charCodeAt(3), 4);
   const prior = await visit(site.port, {
     request: Buffer.concat([
       Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
@@ -65,12 +68,12 @@ test("a listener serves HTTP/1.1, HTTP/2 and clients without ALPN on one secure 
     ]),
   });
   assert.equal(prior.alpn, false);
-  assert.equal(prior.answer.charCodeAt(3), 4);
+  assert.equal(prior.response.charCodeAt(3), 4);
 });
 
 test("a listener with both kinds of URLs serves plain and secure connections", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair, servesPlain: true });
-  assert.match((await visit(site.port)).answer, ok);
+  assert.match((await visit(site.port)).response, ok);
   const plain = connectPlain(site.port, "127.0.0.1");
   plain.write("GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
   let text = "";
@@ -98,14 +101,14 @@ test("a plain request on a secure port is dropped without an answer and logged",
 test("a client certificate is asked for exactly where there is an authority", async (t) => {
   const { pair, caFile } = prepare(t);
   const open = await openSite(t, { files: pair });
-  assert.match((await visit(open.port, { cert: client.cert, key: client.key })).answer, ok);
+  assert.match((await visit(open.port, { cert: client.cert, key: client.key })).response, ok);
   assert.deepEqual(open.served, ["-"]);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile } });
-  assert.match((await visit(site.port, { cert: client.cert, key: client.key })).answer, ok);
+  assert.match((await visit(site.port, { cert: client.cert, key: client.key })).response, ok);
   assert.deepEqual(site.served, ["client"]);
   for (const version of ["TLSv1.2", "TLSv1.3"] as const) {
-    const { answer } = await visit(site.port, { minVersion: version, maxVersion: version });
-    assert.match(answer, /^ERR_SSL_.*ALERT/, version);
+    const { response } = await visit(site.port, { minVersion: version, maxVersion: version });
+    assert.match(response, /^ERR_SSL_.*ALERT/, version);
   }
   await until(() => site.lines.length === 2);
   for (const { error } of site.lines) {
@@ -119,10 +122,10 @@ test("an authority that is added to the file is trusted by the next connection",
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile } });
   const other = await Authority.create("other");
   const { cert, key } = await other.issue({ commonName: "new" });
-  assert.doesNotMatch((await visit(site.port, { cert, key })).answer, ok);
+  assert.doesNotMatch((await visit(site.port, { cert, key })).response, ok);
   writeFileSync(caFile, `${authority.cert}\n${other.cert}`);
-  assert.match((await visit(site.port, { cert, key })).answer, ok);
-  assert.match((await visit(site.port, { cert: client.cert, key: client.key })).answer, ok);
+  assert.match((await visit(site.port, { cert, key })).response, ok);
+  assert.match((await visit(site.port, { cert: client.cert, key: client.key })).response, ok);
   assert.deepEqual(site.served, ["new", "client"]);
 });
 
@@ -148,7 +151,7 @@ test("client certificates that nobody vouches for, or of no use, are refused", a
   ];
   for (const [{ cert, key }, text] of cases) {
     const before = site.lines.length;
-    assert.doesNotMatch((await visit(site.port, { cert, key })).answer, ok);
+    assert.doesNotMatch((await visit(site.port, { cert, key })).response, ok);
     await until(() => site.lines.length > before);
     const error = site.lines.at(-1)!.error!.replace(/: current time \S+ is after \S+$/, "");
     assert.equal(error, `tls: failed to verify certificate: ${text}`);
@@ -167,22 +170,22 @@ test("a certificate for another address is refused, with its names in the log", 
   };
   const files = { ...pair, trustedCaFile: caFile };
   const site = await openSite(t, { files, resolver });
-  assert.doesNotMatch((await visit(site.port, away)).answer, ok);
-  assert.match((await visit(site.port, named)).answer, ok);
+  assert.doesNotMatch((await visit(site.port, away)).response, ok);
+  assert.match((await visit(site.port, named)).response, ok);
   assert.deepEqual(site.served, ["named"]);
   assert.equal(site.lines.length, 1);
   assert.equal(site.lines[0]!.error, "x509: certificate is valid for 10.0.0.1, not 127.0.0.1");
   assert.deepEqual(site.lines[0]!["ip-addresses"], ["10.0.0.1"]);
   const lax = await openSite(t, { files: { ...files, skipClientSanVerification: true } });
-  assert.match((await visit(lax.port, away)).answer, ok);
+  assert.match((await visit(lax.port, away)).response, ok);
 });
 
 test("names that never resolve end the connection after the limit", async (t) => {
   const { pair, caFile } = prepare(t);
   const named = await authority.issue({ commonName: "named", names: ["a.example"] });
-  const asked: string[] = [];
+  const requested: string[] = [];
   const never = (name: string): Promise<never> => {
-    asked.push(name);
+    requested.push(name);
     return new Promise(() => {});
   };
   const site = await openSite(t, {
@@ -190,9 +193,9 @@ test("names that never resolve end the connection after the limit", async (t) =>
     resolver: { listed: () => [], reverse: never, addresses: never },
   });
   const visited = visit(site.port, named);
-  await until(() => asked.length > 0);
+  await until(() => requested.length > 0);
   site.time.advance(IDENTITY_TIMEOUT_MS);
-  assert.doesNotMatch((await visited).answer, ok);
+  assert.doesNotMatch((await visited).response, ok);
   assert.equal(site.lines.at(-1)!.error, "context deadline exceeded");
   assert.deepEqual(site.served, []);
 });
@@ -206,15 +209,15 @@ test("only allowed names, and no revoked certificates, are served", async (t) =>
   const site = await openSite(t, {
     files: { ...pair, trustedCaFile: caFile, crlFile, allowedCommonNames: ["client"] },
   });
-  assert.match((await visit(site.port, client)).answer, ok);
-  assert.doesNotMatch((await visit(site.port, other)).answer, ok);
-  assert.doesNotMatch((await visit(site.port, revoked)).answer, ok);
+  assert.match((await visit(site.port, client)).response, ok);
+  assert.doesNotMatch((await visit(site.port, other)).response, ok);
+  assert.doesNotMatch((await visit(site.port, revoked)).response, ok);
   assert.deepEqual(site.served, ["client"]);
   assert.equal(site.lines[0]!.error, "client certificate authentication failed");
   assert.match(site.lines[1]!.error!, /^transport: certificate serial \w+ revoked$/);
   // Nobody is let in on the word of a list that is not there.
   renameSync(crlFile, `${crlFile}.old`);
-  assert.doesNotMatch((await visit(site.port, client)).answer, ok);
+  assert.doesNotMatch((await visit(site.port, client)).response, ok);
   assert.match(site.lines[2]!.error!, /^open .*: no such file or directory$/);
 });
 
@@ -225,19 +228,19 @@ test("a replaced certificate is used by the next handshake", async (t) => {
   const next = await authority.issue({ commonName: "next" });
   writePair(directory, "server", next);
   const second = await visit(site.port);
-  assert.match(second.answer, ok);
+  assert.match(second.response, ok);
   assert.notEqual(second.certificateSerial, first.certificateSerial);
   // Half of a replacement: no handshake, and no harm.
   const third = await authority.issue({ commonName: "third" });
   writeFileSync(pair.keyFile, third.key);
-  assert.doesNotMatch((await visit(site.port)).answer, ok);
+  assert.doesNotMatch((await visit(site.port)).response, ok);
   await until(() => site.lines.length === 1);
   assert.equal(
     site.lines[0]!.error,
     `tls: private key does not match public key: ${pair.keyFile} is not the key of the first certificate in ${pair.certFile}`,
   );
   writeFileSync(pair.certFile, third.cert);
-  assert.match((await visit(site.port)).answer, ok);
+  assert.match((await visit(site.port)).response, ok);
   assert.ok(readFileSync(pair.certFile, "utf8") === third.cert);
 });
 
@@ -264,16 +267,16 @@ test("sessions are never resumed", async (t) => {
     await closed(socket);
     assert.ok(session !== undefined);
     const again = await visit(site.port, { ...options, session });
-    assert.match(again.answer, ok);
+    assert.match(again.response, ok);
     assert.equal(again.isResumed, false, version);
   }
 });
 
 test("versions below the minimum are refused", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair, protocol: { minVersion: "TLSv1.3" } });
-  const { answer } = await visit(site.port, { maxVersion: "TLSv1.2" });
-  assert.match(answer, /PROTOCOL_VERSION/);
-  assert.match((await visit(site.port)).answer, ok);
+  const { response } = await visit(site.port, { maxVersion: "TLSv1.2" });
+  assert.match(response, /PROTOCOL_VERSION/);
+  assert.match((await visit(site.port)).response, ok);
 });
 
 test("a handshake that is not finished in time is closed, however it drips", async (t) => {
@@ -302,7 +305,7 @@ test("a port that is only looked at leaves no warning", async (t) => {
     await closed(socket);
   }
   await until(() => site.side.handshakes.size === 0);
-  assert.match((await visit(site.port)).answer, ok);
+  assert.match((await visit(site.port)).response, ok);
   assert.deepEqual(site.lines, []);
 });
 
@@ -320,10 +323,10 @@ test("slow handshakes of one address make room for new ones", async (t) => {
   });
   await until(() => site.side.handshakes.size === slow.length);
   // A burst is no attack.
-  assert.match((await visit(site.port)).answer, ok);
+  assert.match((await visit(site.port)).response, ok);
   assert.equal(site.lines.length, 0);
   site.time.advance(HANDSHAKE_GRACE_MS);
-  assert.match((await visit(site.port)).answer, ok);
+  assert.match((await visit(site.port)).response, ok);
   await until(() => site.lines.length === 1);
   assert.equal(site.lines[0]!.error, "too many unfinished handshakes");
   assert.equal(site.side.handshakes.size, slow.length - 1);
@@ -346,7 +349,7 @@ test("no bytes in place of a handshake do harm", async (t) => {
   }
   await Promise.all(attempts);
   await until(() => site.side.handshakes.size === 0);
-  assert.match((await visit(site.port)).answer, ok, `seed ${seed}`);
+  assert.match((await visit(site.port)).response, ok, `seed ${seed}`);
 });
 
 test("close() cuts handshakes that are under way", async (t) => {
@@ -364,7 +367,7 @@ test("a peer that does not trust this member's certificate leaves a line in the 
   const { pair, caFile } = prepare(t);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile }, name: "peer" });
   // Content, and of no interest.
-  assert.match((await visit(site.port, { cert: client.cert, key: client.key })).answer, ok);
+  assert.match((await visit(site.port, { cert: client.cert, key: client.key })).response, ok);
   const other = await Authority.create("other");
   const ports: unknown[] = [];
   for (const version of ["TLSv1.2", "TLSv1.3"] as const) {

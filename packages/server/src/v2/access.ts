@@ -10,7 +10,7 @@ import type { ByteText } from "@kvorum/store";
 import type { Passwords } from "../auth/passwords.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { type Accounts, GUEST, ROOT, type Role, type User } from "./accounts.ts";
-import { answerKeyError } from "./key-errors.ts";
+import { respondKeyError } from "./key-errors.ts";
 
 const NEEDS_V2_USER =
   "v3 authentication is enabled, so the v2 API requires the credentials of a v2 user; " +
@@ -176,7 +176,7 @@ export class Access {
       (isRight) => {
         if (isRight !== null) done(isRight);
       },
-      (error: RequestError) => answerKeyError(exchange, error),
+      (error: RequestError) => respondKeyError(exchange, error),
     );
   }
 }

@@ -7,7 +7,7 @@ import { RequestError } from "@kvorum/proto";
 import { memberIdText } from "@kvorum/store";
 import type { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import { notFound } from "../http/plain-answer.ts";
+import { notFound } from "../http/plain-response.ts";
 import type { Access } from "./access.ts";
 import { type AccountChanges, AccountError } from "./account-changes.ts";
 import { type Accounts, type Permissions, type Role, roleJson, type User } from "./accounts.ts";
@@ -20,7 +20,7 @@ import {
   textsField,
 } from "./json-fields.ts";
 import { limitStatuses } from "./key-errors.ts";
-import { allowsMethod, answerJson, answerMessage } from "./plain.ts";
+import { allowsMethod, respondJson, responseMessage } from "./plain.ts";
 
 export interface AuthApiOptions {
   readonly accounts: Accounts;
@@ -50,7 +50,7 @@ export class AuthApi {
     if (path === "/enable") this.#switch(exchange);
     else if (match === null) notFound(exchange);
     else if ((match[2] ?? "") === "") this.#list(exchange, match[1]!);
-    else if (match[2]!.includes("/")) answerMessage(exchange, 400, "Invalid path");
+    else if (match[2]!.includes("/")) responseMessage(exchange, 400, "Invalid path");
     else if (match[1] === "users") this.#user(exchange, match[2]!);
     else this.#role(exchange, match[2]!);
   }
@@ -60,12 +60,12 @@ export class AuthApi {
     const { accounts, changes } = this.#options;
     if (exchange.method === "GET") {
       exchange.setHeader("X-Etcd-Cluster-Id", memberIdText(this.#options.clusterId));
-      answerJson(exchange, 200, `{"enabled":${accounts.isEnabled}}\n`);
+      respondJson(exchange, 200, `{"enabled":${accounts.isEnabled}}\n`);
       return;
     }
     this.#asRoot(exchange, async () => {
       await (exchange.method === "PUT" ? changes.enable() : changes.disable());
-      answerJson(exchange, 200, "");
+      respondJson(exchange, 200, "");
     });
   }
 
@@ -75,7 +75,7 @@ export class AuthApi {
     this.#asRoot(exchange, async () => {
       if (kind === "roles") {
         const roles = accounts.roleNames.map((name) => accounts.role(name));
-        answerJson(
+        respondJson(
           exchange,
           200,
           `{"roles":[${roles.map((role) => roleJson(role!)).join(",")}]}\n`,
@@ -84,7 +84,7 @@ export class AuthApi {
       }
       const users = accounts.userNames.map((name) => accounts.user(name)!);
       const texts = users.map((user) => this.#userJson(user, rolesOf(accounts, user)));
-      answerJson(exchange, 200, `{"users":${users.length === 0 ? "null" : `[${texts}]`}}\n`);
+      respondJson(exchange, 200, `{"users":${users.length === 0 ? "null" : `[${texts}]`}}\n`);
     });
   }
 
@@ -98,14 +98,14 @@ export class AuthApi {
     this.#asRoot(exchange, async () => {
       if (exchange.method === "DELETE") {
         await changes.deleteUser(name);
-        answerJson(exchange, 200, "");
+        respondJson(exchange, 200, "");
         return;
       }
       const user = accounts.user(name);
       if (user === null) throw new AccountError(404, `User ${name} does not exist.`);
       const missing = (user.roles ?? []).find((role) => accounts.role(role) === null);
       if (missing !== undefined) throw new AccountError(404, `Role ${missing} does not exist.`);
-      answerJson(exchange, 200, `${this.#userJson(user, rolesOf(accounts, user))}\n`);
+      respondJson(exchange, 200, `${this.#userJson(user, rolesOf(accounts, user))}\n`);
     });
   }
 
@@ -129,7 +129,7 @@ export class AuthApi {
     const user = await (isUpdate ? changes.updateUser(change) : changes.createUser(change));
     // Creating a user with roles returns the same status as an update.
     const status = isUpdate || change.roles.length > 0 ? 200 : 201;
-    answerJson(exchange, status, `${JSON.stringify({ user: user.user, roles: user.roles })}\n`);
+    respondJson(exchange, status, `${JSON.stringify({ user: user.user, roles: user.roles })}\n`);
   }
 
   #role(exchange: HttpExchange, name: string): void {
@@ -142,12 +142,12 @@ export class AuthApi {
     this.#asRoot(exchange, async () => {
       if (exchange.method === "DELETE") {
         await changes.deleteRole(name);
-        answerJson(exchange, 200, "");
+        respondJson(exchange, 200, "");
         return;
       }
       const role = accounts.role(name);
       if (role === null) throw new AccountError(404, `Role ${name} does not exist.`);
-      answerJson(exchange, 200, `${roleJson(role)}\n`);
+      respondJson(exchange, 200, `${roleJson(role)}\n`);
     });
   }
 
@@ -162,7 +162,7 @@ export class AuthApi {
     if (grant === null && revoke === null) {
       const role = { role: name, permissions };
       await changes.createRole(role);
-      answerJson(exchange, 201, `${roleJson(role)}\n`);
+      respondJson(exchange, 201, `${roleJson(role)}\n`);
       return;
     }
     if ((permissions.read ?? []).length + (permissions.write ?? []).length > 0) {
@@ -172,7 +172,7 @@ export class AuthApi {
       grant: grant ?? NO_PERMISSIONS,
       revoke: revoke ?? NO_PERMISSIONS,
     });
-    answerJson(exchange, 200, `${roleJson(role)}\n`);
+    respondJson(exchange, 200, `${roleJson(role)}\n`);
   }
 
   #userJson({ user }: User, roles: readonly Role[]): string {
@@ -197,16 +197,16 @@ export class AuthApi {
   #asRoot(exchange: HttpExchange, run: () => Promise<void>): void {
     this.#options.access.checkRoot(exchange, (isRoot) => {
       if (!isRoot) {
-        answerMessage(exchange, 401, "Insufficient credentials");
+        responseMessage(exchange, 401, "Insufficient credentials");
         return;
       }
       exchange.setHeader("X-Etcd-Cluster-Id", memberIdText(this.#options.clusterId));
       run().catch((error: unknown) => {
-        if (error instanceof AccountError) answerMessage(exchange, error.status, error.message);
-        else if (error instanceof BadRequest) answerMessage(exchange, 400, error.message);
+        if (error instanceof AccountError) responseMessage(exchange, error.status, error.message);
+        else if (error instanceof BadRequest) responseMessage(exchange, 400, error.message);
         else if (error instanceof RequestError && error.code in limitStatuses) {
-          answerMessage(exchange, limitStatuses[error.code]!, error.message);
-        } else answerMessage(exchange, 500, "Internal Server Error");
+          responseMessage(exchange, limitStatuses[error.code]!, error.message);
+        } else responseMessage(exchange, 500, "Internal Server Error");
       });
     });
   }

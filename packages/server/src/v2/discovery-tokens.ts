@@ -7,9 +7,9 @@
 import { randomBytes } from "node:crypto";
 import { KeyspaceError, type KeyspaceRequest, USER_ROOT } from "@kvorum/store";
 import type { HttpExchange } from "../http/exchange.ts";
-import { plainError } from "../http/plain-answer.ts";
+import { plainError } from "../http/plain-response.ts";
 import type { Access } from "./access.ts";
-import { answerKeyError, KeyRequestError } from "./key-errors.ts";
+import { KeyRequestError, respondKeyError } from "./key-errors.ts";
 import { TOKEN_TTL_SECONDS } from "./limits.ts";
 import type { V2Member } from "./v2-member.ts";
 import type { WriteAdmission } from "./write-admission.ts";
@@ -17,7 +17,7 @@ import type { WriteAdmission } from "./write-admission.ts";
 const DIRECTORY = "/discovery";
 const DEFAULT_SIZE = "3";
 
-export function answerNewToken(
+export function respondNewToken(
   exchange: HttpExchange,
   query: string,
   {
@@ -34,7 +34,7 @@ export function answerNewToken(
   const key = `${DIRECTORY}/${randomBytes(16).toString("hex")}`;
   access.checkKey(exchange, { key, isWrite: true, isRecursive: false }, (isAllowed) => {
     if (!isAllowed) {
-      answerKeyError(exchange, new KeyRequestError("unauthorized", "Insufficient credentials"));
+      respondKeyError(exchange, new KeyRequestError("unauthorized", "Insufficient credentials"));
       return;
     }
     const path = USER_ROOT + key;
@@ -51,8 +51,8 @@ export function answerNewToken(
         return;
       }
       writes.propose(steps[step]!, (error, outcome) => {
-        if (error !== null) answerKeyError(exchange, error);
-        else if (outcome instanceof KeyspaceError) answerKeyError(exchange, outcome);
+        if (error !== null) respondKeyError(exchange, error);
+        else if (outcome instanceof KeyspaceError) respondKeyError(exchange, outcome);
         else carryOut(step + 1);
       });
     };

@@ -57,19 +57,19 @@ export class KeyRequestError extends Error {
   }
 }
 
-export function answerKeyError(
+export function respondKeyError(
   exchange: HttpExchange,
   error: KeyRequestError | KeyspaceError | RequestError,
 ): void {
   if (error instanceof KeyspaceError) {
     const { code, message } = keyspaceErrors[error.kind];
-    answer(exchange, { code, message, reason: causeOf(error.reason), index: error.index });
+    respond(exchange, { code, message, reason: causeOf(error.reason), index: error.index });
   } else if (error instanceof KeyRequestError) {
-    answer(exchange, { ...requestErrors[error.kind], reason: error.reason, index: 0 });
+    respond(exchange, { ...requestErrors[error.kind], reason: error.reason, index: 0 });
   } else {
     const isTimeout = error.code === "ContextDeadlineExceeded";
     const reason = isTimeout ? errorTable.Timeout.text : error.message;
-    answer(
+    respond(
       exchange,
       { ...requestErrors.raftInternal, reason, index: 0 },
       limitStatuses[error.code],
@@ -82,7 +82,7 @@ function causeOf(reason: ByteText): ByteText {
   return reason.startsWith(USER_ROOT) ? reason.slice(USER_ROOT.length) : reason;
 }
 
-function answer(
+function respond(
   exchange: HttpExchange,
   error: { code: number; message: string; reason: ByteText; index: number },
   status = statuses[error.code] ?? 400,

@@ -19,13 +19,13 @@ import type { HttpExchange } from "../http/exchange.ts";
 import { HEAP_COSTS } from "../memory/heap-budget.ts";
 import type { Access } from "./access.ts";
 import { Form, FormError } from "./form.ts";
-import { answerKeyError, KeyRequestError } from "./key-errors.ts";
+import { KeyRequestError, respondKeyError } from "./key-errors.ts";
 import { type KeyRequest, readKeyRequest } from "./key-request.ts";
 import { SHORT_FORM_CHARS } from "./limits.ts";
-import { answerListing } from "./listing-answer.ts";
+import { respondWithListing } from "./listing-response.ts";
 import { allowsMethod } from "./plain.ts";
 import type { V2Member } from "./v2-member.ts";
-import { type Delivery, WatchAnswer } from "./watch-answer.ts";
+import { type Delivery, WatchResponse } from "./watch-response.ts";
 import type { WriteAdmission } from "./write-admission.ts";
 
 const METHODS = ["HEAD", "GET", "PUT", "POST", "DELETE"];
@@ -43,7 +43,7 @@ export interface KeysApiOptions {
 export class KeysApi {
   readonly #options: KeysApiOptions;
   /** Open watches, tracked so that they can be closed at shutdown. */
-  readonly #watches = new Set<WatchAnswer>();
+  readonly #watches = new Set<WatchResponse>();
   /** The rendering of the last delivered event, cached for all its watchers. */
   #delivered: { readonly event: KeyspaceEvent; readonly texts: readonly string[] } | null = null;
 
@@ -63,13 +63,13 @@ export class KeysApi {
       (exchange.method === "PUT" || exchange.method === "POST") &&
       FORM_TYPE.test(exchange.header("content-type") ?? "");
     if (!hasForm) {
-      this.#answer(exchange, key, query, null);
+      this.#handle(exchange, key, query, null);
       return;
     }
     bodies.read(exchange, (body) => {
       if (body === null) {
-        answerKeyError(exchange, new KeyRequestError("invalidForm", "http: POST too large"));
-      } else this.#answer(exchange, key, query, bytesToLatin1(body));
+        respondKeyError(exchange, new KeyRequestError("invalidForm", "http: POST too large"));
+      } else this.#handle(exchange, key, query, bytesToLatin1(body));
     });
   }
 
@@ -78,7 +78,7 @@ export class KeysApi {
     for (const watch of this.#watches) watch.end();
   }
 
-  #answer(exchange: HttpExchange, key: ByteText, query: ByteText, body: ByteText | null): void {
+  #handle(exchange: HttpExchange, key: ByteText, query: ByteText, body: ByteText | null): void {
     const texts = body === null ? [query] : [body, query];
     const carryOn = (form: Form): void => this.#decide(exchange, key, form);
     if (body === null || body.length <= SHORT_FORM_CHARS) {
@@ -121,8 +121,8 @@ export class KeysApi {
       writes.propose(
         request.change,
         (error, outcome) => {
-          if (error !== null) answerKeyError(exchange, error);
-          else if (outcome instanceof KeyspaceError) answerKeyError(exchange, outcome);
+          if (error !== null) respondKeyError(exchange, error);
+          else if (outcome instanceof KeyspaceError) respondKeyError(exchange, outcome);
           else if (outcome !== null) this.#respond(exchange, outcome, request);
         },
         () => isWanted,
@@ -141,7 +141,7 @@ export class KeysApi {
   #read(exchange: HttpExchange, request: KeyRequest): void {
     const { member, timers } = this.#options;
     const { jobs, store } = member;
-    const isLong = answerListing(exchange, {
+    const isLong = respondWithListing(exchange, {
       jobs,
       timers,
       render: (write) =>
@@ -163,7 +163,7 @@ export class KeysApi {
     const { keyspace } = store;
     const costBytes = HEAP_COSTS.v2Watcher + request.path.length;
     if (!heap.admits("watcher", costBytes)) throw new RequestError("MemoryExhausted");
-    const watch = new WatchAnswer(exchange, {
+    const watch = new WatchResponse(exchange, {
       path: request.path,
       isRecursive: request.isRecursive,
       isStream: request.isStream,
@@ -187,7 +187,7 @@ export class KeysApi {
     const status = isCreated ? 201 : 200;
     const isBrief = request.isBrief && isChange;
     const { member, timers } = this.#options;
-    const isLong = answerListing(exchange, {
+    const isLong = respondWithListing(exchange, {
       jobs: member.jobs,
       timers,
       status,
@@ -251,7 +251,7 @@ export class KeysApi {
       action();
     } catch (error) {
       if (error instanceof FormError) {
-        answerKeyError(exchange, new KeyRequestError("invalidForm", error.message));
+        respondKeyError(exchange, new KeyRequestError("invalidForm", error.message));
         return;
       }
       const isExpected =
@@ -259,7 +259,7 @@ export class KeysApi {
         error instanceof KeyspaceError ||
         error instanceof RequestError;
       if (!isExpected) throw error;
-      answerKeyError(exchange, error);
+      respondKeyError(exchange, error);
     }
   }
 }

@@ -2,24 +2,24 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { LogLevel } from "@kvorum/telemetry";
 import type { HttpExchange } from "../http/exchange.ts";
-import { answerLogLevel, type LogLevelOptions } from "./log-level.ts";
+import { type LogLevelOptions, respondLogLevel } from "./log-level.ts";
 
 test("/config/local/log sets the level, and says what is wrong as etcd does", () => {
   const logger: { level: LogLevel } = { level: "info" };
   const put = (body: string): string => {
-    let answer = "";
+    let response = "";
     const exchange = {
       setHeader: () => {},
       respond: (status: number, text: string | Uint8Array) => {
-        answer = `${status} ${Buffer.from(text as string).toString()}`;
+        response = `${status} ${Buffer.from(text as string).toString()}`;
       },
     } as unknown as HttpExchange;
-    answerLogLevel(exchange, {
+    respondLogLevel(exchange, {
       logger,
       access: { checkRoot: (_: HttpExchange, decided: (is: boolean) => void) => decided(true) },
       bodies: { read: (_: HttpExchange, done: (body: Buffer) => void) => done(Buffer.from(body)) },
     } as unknown as LogLevelOptions);
-    return answer;
+    return response;
   };
   assert.equal(put('{"Level":"debug","more":1}'), "204 ");
   assert.equal(logger.level, "debug");

@@ -5,7 +5,7 @@ import type { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { Access } from "./access.ts";
 import { recordOf, textField } from "./json-fields.ts";
-import { answerMessage } from "./plain.ts";
+import { responseMessage } from "./plain.ts";
 
 /** The log level names of etcd 2. */
 const levels: ReadonlyMap<string, LogLevel> = new Map([
@@ -26,12 +26,12 @@ export interface LogLevelOptions {
 }
 
 /** Handles a PUT request. */
-export function answerLogLevel(exchange: HttpExchange, options: LogLevelOptions): void {
+export function respondLogLevel(exchange: HttpExchange, options: LogLevelOptions): void {
   const { access, bodies, logger } = options;
   bodies.read(exchange, (body) =>
     access.checkRoot(exchange, (isRoot) => {
       if (!isRoot) {
-        answerMessage(exchange, 401, "Insufficient credentials");
+        responseMessage(exchange, 401, "Insufficient credentials");
         return;
       }
       let name: string;
@@ -39,12 +39,12 @@ export function answerLogLevel(exchange: HttpExchange, options: LogLevelOptions)
         const settings: unknown = JSON.parse(body?.toString("utf8") ?? "");
         name = textField(recordOf(settings, "the body"), "level");
       } catch {
-        answerMessage(exchange, 400, "Invalid json body");
+        responseMessage(exchange, 400, "Invalid json body");
         return;
       }
       const level = levels.get(name.toUpperCase());
       if (level === undefined) {
-        answerMessage(exchange, 400, `Invalid log level ${name}`);
+        responseMessage(exchange, 400, `Invalid log level ${name}`);
         return;
       }
       logger.level = level;

@@ -33,18 +33,18 @@ test("MembersApi answers a change that the cluster does not carry out in time", 
     bodies: {},
     timers,
   } as unknown as MembersApiOptions);
-  const answers: string[] = [];
+  const responses: string[] = [];
   api.handle(
     {
       method: "DELETE",
       setHeader: () => {},
       onGone: () => {},
-      respond: (status: number, body: string) => answers.push(`${status} ${body}`),
+      respond: (status: number, body: string) => responses.push(`${status} ${body}`),
     } as unknown as HttpExchange,
     "5",
   );
-  assert.deepEqual([answers, timers.delaysMs], [[], [7000]]);
+  assert.deepEqual([responses, timers.delaysMs], [[], [7000]]);
   timers.fire(7000);
-  assert.deepEqual(answers, ['500 {"message":"Internal Server Error"}']);
+  assert.deepEqual(responses, ['500 {"message":"Internal Server Error"}']);
   assert.equal(givenUp, 1);
 });

@@ -17,10 +17,10 @@ import {
 } from "@kvorum/store";
 import type { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import { plainError } from "../http/plain-answer.ts";
+import { plainError } from "../http/plain-response.ts";
 import type { Access } from "./access.ts";
 import { JsonTypeError, recordOf, textsField } from "./json-fields.ts";
-import { allowsMethod, answerJson, answerMessage } from "./plain.ts";
+import { allowsMethod, respondJson, responseMessage } from "./plain.ts";
 import type { V2Member } from "./v2-member.ts";
 
 const METHODS = ["GET", "POST", "DELETE", "PUT"];
@@ -52,10 +52,10 @@ export class MembersApi {
       return;
     }
     access.checkRoot(exchange, (isRoot) => {
-      if (!isRoot) answerMessage(exchange, 401, "Insufficient credentials");
+      if (!isRoot) responseMessage(exchange, 401, "Insufficient credentials");
       else if (exchange.method === "POST") {
         if (name === "") this.#withUrls(exchange, (urls) => this.#add(exchange, urls));
-        else answerMessage(exchange, 404, "Not found");
+        else responseMessage(exchange, 404, "Not found");
       } else if (name === "") plainError(exchange, 405, "Method Not Allowed");
       else if (exchange.method === "DELETE") this.#remove(exchange, name);
       else this.#withUrls(exchange, (urls) => this.#update(exchange, name, urls));
@@ -75,12 +75,12 @@ export class MembersApi {
     const { member } = this.#options;
     const { members } = member.store;
     if (name === "") {
-      answerJson(exchange, 200, `{"members":[${members.list.map(memberJson).join(",")}]}\n`);
+      respondJson(exchange, 200, `{"members":[${members.list.map(memberJson).join(",")}]}\n`);
     } else if (name === "leader") {
       const leader = members.get(member.status().leaderId);
-      if (leader === undefined) answerMessage(exchange, 503, "During election");
-      else answerJson(exchange, 200, `${memberJson(leader)}\n`);
-    } else answerMessage(exchange, 404, "Not found");
+      if (leader === undefined) responseMessage(exchange, 503, "During election");
+      else respondJson(exchange, 200, `${memberJson(leader)}\n`);
+    } else responseMessage(exchange, 404, "Not found");
   }
 
   #add(exchange: HttpExchange, peerUrls: readonly string[]): void {
@@ -101,20 +101,21 @@ export class MembersApi {
     const isTaken = member.store.members.list.some((other) =>
       other.peerUrls.some((url) => peerUrls.includes(url)),
     );
-    if (isRefused && !isTaken) answerMessage(exchange, 500, "Internal Server Error");
-    else this.#propose(exchange, change, () => answerJson(exchange, 201, `${memberJson(added)}\n`));
+    if (isRefused && !isTaken) responseMessage(exchange, 500, "Internal Server Error");
+    else
+      this.#propose(exchange, change, () => respondJson(exchange, 201, `${memberJson(added)}\n`));
   }
 
   #update(exchange: HttpExchange, name: string, peerUrls: readonly string[]): void {
     const { members } = this.#options.member.store;
     const id = parseMemberId(name);
     if (id !== undefined && members.isRemoved(id)) {
-      answerMessage(exchange, 500, "Internal Server Error");
+      responseMessage(exchange, 500, "Internal Server Error");
       return;
     }
     const known = id === undefined ? undefined : members.get(id);
     if (known === undefined) {
-      answerMessage(exchange, 404, `No such member: ${name}`);
+      responseMessage(exchange, 404, `No such member: ${name}`);
       return;
     }
     const updated = { ...known, peerUrls, name: "", clientUrls: [] };
@@ -131,15 +132,15 @@ export class MembersApi {
     const { members } = member.store;
     const id = parseMemberId(name);
     if (id !== undefined && members.isRemoved(id)) {
-      answerMessage(exchange, 410, `Member permanently removed: ${name}`);
+      responseMessage(exchange, 410, `Member permanently removed: ${name}`);
     } else if (id === undefined || members.get(id) === undefined) {
-      answerMessage(exchange, 404, `No such member: ${name}`);
+      responseMessage(exchange, 404, `No such member: ${name}`);
     } else if (
       (member.isReconfigurationStrict
         ? checkRemoveMember(member.reconfigurationView(), id)
         : checkLastVoter(members.list, id)) !== null
     ) {
-      answerMessage(exchange, 500, "Internal Server Error");
+      responseMessage(exchange, 500, "Internal Server Error");
     } else {
       const change = {
         type: raftpb.ConfChangeType.ConfChangeRemoveNode,
@@ -154,17 +155,17 @@ export class MembersApi {
     const { member, timers } = this.#options;
     const timeout = timers.after(member.requestTimeoutMs, () => {
       giveUp();
-      answerMessage(exchange, 500, "Internal Server Error");
+      responseMessage(exchange, 500, "Internal Server Error");
     });
     const giveUp = member.proposeChange(change, (error) => {
       timeout.cancel();
       if (error === null) done();
       else if (!(error instanceof RequestError)) throw error;
       else if (error.code === "PeerURLExist") {
-        answerMessage(exchange, 409, "membership: peerURL exists");
+        responseMessage(exchange, 409, "membership: peerURL exists");
       } else if (error.code === "MemberExist") {
-        answerMessage(exchange, 409, "membership: ID exists");
-      } else answerMessage(exchange, 500, "Internal Server Error");
+        responseMessage(exchange, 409, "membership: ID exists");
+      } else responseMessage(exchange, 500, "Internal Server Error");
     });
     exchange.onGone(() => {
       timeout.cancel();
@@ -175,7 +176,7 @@ export class MembersApi {
   #withUrls(exchange: HttpExchange, run: (urls: readonly string[]) => void): void {
     const type = exchange.header("content-type") ?? "";
     if (!JSON_TYPE.test(type)) {
-      answerMessage(exchange, 415, `Bad Content-Type ${type}, accept application/json`);
+      responseMessage(exchange, 415, `Bad Content-Type ${type}, accept application/json`);
       return;
     }
     this.#options.bodies.read(exchange, (body) => {
@@ -188,7 +189,7 @@ export class MembersApi {
           error instanceof JsonTypeError ||
           error instanceof UrlError;
         if (!isBadRequest) throw error;
-        answerMessage(exchange, 400, error.message);
+        responseMessage(exchange, 400, error.message);
         return;
       }
       run(urls);

@@ -4,8 +4,8 @@ import { formatDuration } from "@kvorum/base";
 import type { AppendStatistics, AppendTraffic } from "@kvorum/member";
 import { memberIdText } from "@kvorum/store";
 import type { HttpExchange } from "../http/exchange.ts";
-import { notFound } from "../http/plain-answer.ts";
-import { allowsMethod, answerJson, answerMessage } from "./plain.ts";
+import { notFound } from "../http/plain-response.ts";
+import { allowsMethod, respondJson, responseMessage } from "./plain.ts";
 import type { V2Member } from "./v2-member.ts";
 
 export interface StatsApiOptions {
@@ -30,9 +30,11 @@ export class StatsApi {
 
   /** @param path - below `/v2/stats`. */
   handle(exchange: HttpExchange, path: string): void {
-    const answer = { "/self": this.#self, "/leader": this.#followers, "/store": this.#store }[path];
-    if (answer === undefined) notFound(exchange);
-    else if (allowsMethod(exchange, ["GET"])) answer.call(this, exchange);
+    const response = { "/self": this.#self, "/leader": this.#followers, "/store": this.#store }[
+      path
+    ];
+    if (response === undefined) notFound(exchange);
+    else if (allowsMethod(exchange, ["GET"])) response.call(this, exchange);
   }
 
   /** Records the current leader. */
@@ -48,7 +50,7 @@ export class StatsApi {
     const { id, sinceMs } = this.#leader;
     const nowMs = member.wallMs;
     const isLeader = id === member.id;
-    answerJson(
+    respondJson(
       exchange,
       200,
       JSON.stringify({
@@ -72,7 +74,7 @@ export class StatsApi {
   #followers(exchange: HttpExchange): void {
     const { member, appends } = this.#options;
     if (member.status().leaderId !== member.id) {
-      answerMessage(exchange, 403, "not current leader");
+      responseMessage(exchange, 403, "not current leader");
       return;
     }
     const followers: { [id: string]: object } = {};
@@ -91,13 +93,13 @@ export class StatsApi {
         counts: { fail: follower.failures, success: follower.successes },
       };
     }
-    answerJson(exchange, 200, JSON.stringify({ leader: memberIdText(member.id), followers }));
+    respondJson(exchange, 200, JSON.stringify({ leader: memberIdText(member.id), followers }));
   }
 
   #store(exchange: HttpExchange): void {
     const { counters, watchersCount } = this.#options.member.store.keyspace;
     const { gets, sets, deletes, updates, creates, compareAndSwaps, compareAndDeletes } = counters;
-    answerJson(
+    respondJson(
       exchange,
       200,
       JSON.stringify({

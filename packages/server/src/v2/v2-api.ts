@@ -9,18 +9,18 @@ import type { LogLevel } from "@kvorum/telemetry";
 import type { Passwords } from "../auth/passwords.ts";
 import { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
-import { notFound } from "../http/plain-answer.ts";
+import { notFound } from "../http/plain-response.ts";
 import { cleanPath, pathBytesOf } from "../http/request-path.ts";
 import { Access } from "./access.ts";
 import { AccountChanges } from "./account-changes.ts";
 import { Accounts } from "./accounts.ts";
 import { AuthApi } from "./auth-api.ts";
-import { answerNewToken } from "./discovery-tokens.ts";
-import { answerKeyError, KeyRequestError } from "./key-errors.ts";
+import { respondNewToken } from "./discovery-tokens.ts";
+import { KeyRequestError, respondKeyError } from "./key-errors.ts";
 import { KeysApi } from "./keys-api.ts";
-import { answerLogLevel } from "./log-level.ts";
+import { respondLogLevel } from "./log-level.ts";
 import { MembersApi } from "./members-api.ts";
-import { allowsMethod, answerMessage } from "./plain.ts";
+import { allowsMethod, responseMessage } from "./plain.ts";
 import { StatsApi } from "./stats-api.ts";
 import type { V2Member } from "./v2-member.ts";
 import { WriteAdmission } from "./write-admission.ts";
@@ -72,22 +72,22 @@ export class V2Api {
     this.#stats = new StatsApi(options);
     this.#auth = new AuthApi({ accounts, access, changes, bodies, clusterId: member.clusterId });
     this.#newToken = (exchange, query) =>
-      answerNewToken(exchange, query, { member, writes, access });
+      respondNewToken(exchange, query, { member, writes, access });
     this.#logLevel = (exchange) =>
-      answerLogLevel(exchange, { access, bodies, logger: options.logger });
+      respondLogLevel(exchange, { access, bodies, logger: options.logger });
   }
 
   /** @param path - decoded and normalized. It matches one of `V2_ROUTES`. */
   handle(exchange: HttpExchange, path: string, query: string): void {
-    exchange.answersHalfClosed = true;
+    exchange.respondsAfterHalfClose = true;
     this.#access.checkEntry(exchange, (denial) => {
       if (denial === null) {
         this.#route(exchange, path, query);
         return;
       }
       exchange.setHeader("WWW-Authenticate", 'Basic realm="etcd"');
-      if (isKeysPath(path)) answerKeyError(exchange, new KeyRequestError("unauthorized", denial));
-      else answerMessage(exchange, 401, denial);
+      if (isKeysPath(path)) respondKeyError(exchange, new KeyRequestError("unauthorized", denial));
+      else responseMessage(exchange, 401, denial);
     });
   }
 

@@ -11,8 +11,8 @@ export function followEntries<Before>(
   },
 ): void {
   const apply = store.apply.bind(store);
-  const beginApplying = store.beginApplying.bind(store);
-  const goOnApplying = store.goOnApplying.bind(store);
+  const startApply = store.startApply.bind(store);
+  const resumeApply = store.resumeApply.bind(store);
   let unfinished: { readonly entry: CommittedEntry; readonly before: Before } | null = null;
   const took = (outcome: ApplyOutcome | null): ApplyOutcome | null => {
     if (outcome === null) return null;
@@ -25,9 +25,9 @@ export function followEntries<Before>(
     unfinished = { entry, before: options.before() };
     return took(apply(entry, context))!;
   };
-  store.beginApplying = (entry, context, isOver) => {
+  store.startApply = (entry, context, isOver) => {
     unfinished = { entry, before: options.before() };
-    return took(beginApplying(entry, context, isOver));
+    return took(startApply(entry, context, isOver));
   };
-  store.goOnApplying = (isOver) => took(goOnApplying(isOver));
+  store.resumeApply = (isOver) => took(resumeApply(isOver));
 }

@@ -29,10 +29,10 @@ export function checkClientPermissions(
     const isPossible = states.some((state, i) => {
       const untilMs = states[i + 1]?.sinceMs ?? Number.POSITIVE_INFINITY;
       if (state.sinceMs > operation.endedMs! || untilMs < fromMs) return false;
-      const refusal = state.isEnabled
+      const rejection = state.isEnabled
         ? expectedRefusal(state.users, { name: user }, need, false)
         : null;
-      return isDenied ? refusal === errorTable.PermissionDenied.text : refusal === null;
+      return isDenied ? rejection === errorTable.PermissionDenied.text : rejection === null;
     });
     if (isPossible) continue;
     const { id, method, member, calledMs, endedMs } = operation;

@@ -12,7 +12,7 @@ import type { Process } from "../world/process.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 
 /** What the server side of a call runs on. */
-export interface ServingLife {
+export interface ServingIncarnation {
   readonly process: Process;
   readonly find: (path: string) => Route | undefined;
   /** Whether calls get through to it at all. */
@@ -50,18 +50,18 @@ const PEER: Peer = { address: "simulated:1", tlsCommonName: null };
 
 /** One connection of one client to one life of a member. In order, in both directions. */
 export class ClientConnection {
-  readonly #life: ServingLife;
+  readonly #life: ServingIncarnation;
   readonly #wire: WireOptions;
   #lastThereMs = 0;
   #lastBackMs = 0;
   readonly #open = new Set<{ lost(reason: string): void; readonly server: () => ServerCall }>();
 
-  constructor(life: ServingLife, wire: WireOptions) {
+  constructor(life: ServingIncarnation, wire: WireOptions) {
     this.#life = life;
     this.#wire = wire;
   }
 
-  get life(): ServingLife {
+  get life(): ServingIncarnation {
     return this.#life;
   }
 

@@ -15,7 +15,7 @@ import { Process } from "../world/process.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import type { Trace } from "../world/trace.ts";
 import { ClientConnection, type WireOptions } from "./calls.ts";
-import { MemberLife } from "./member-life.ts";
+import { MemberIncarnation } from "./member-incarnation.ts";
 
 export const CLUSTER_TOKEN = "simulated";
 /** The wall clock at the start of a run: 2026-01-01. */
@@ -47,7 +47,7 @@ export interface ClusterOptions {
   readonly timerDelayMs: () => number;
   readonly log: ((member: string, line: string) => void) | null;
   /** A life has begun, its disk is open. */
-  readonly opened: (member: SimulatedMember, life: MemberLife) => void;
+  readonly opened: (member: SimulatedMember, life: MemberIncarnation) => void;
 }
 
 /** A member over all its lives. */
@@ -62,7 +62,7 @@ export class SimulatedMember {
   release: string = SERVER_VERSION;
   /** Not null: its release is older than its cluster, so it has to refuse its start. */
   refused: (() => void) | null = null;
-  life: MemberLife | null = null;
+  life: MemberIncarnation | null = null;
   /** CPU time of an event; a slow member has more. */
   eventCostMs = 0;
   wallOffsetMs = 0;
@@ -199,7 +199,7 @@ export class SimulatedCluster {
     this.counts.starts++;
     member.livesCount++;
     this.#note(`${member.name} starts`);
-    const life: { current: MemberLife | null } = { current: null };
+    const life: { current: MemberIncarnation | null } = { current: null };
     const process = new Process({
       scheduler,
       clockRate: member.clock.rate,
@@ -210,7 +210,7 @@ export class SimulatedCluster {
       uncaught: (error) => this.#failed(member, life.current!, error),
     });
     process.eventCostMs = member.eventCostMs;
-    life.current = new MemberLife({
+    life.current = new MemberIncarnation({
       host: member.host,
       network,
       process,
@@ -331,7 +331,7 @@ export class SimulatedCluster {
     return connection;
   }
 
-  #end(member: SimulatedMember, life: MemberLife): void {
+  #end(member: SimulatedMember, life: MemberIncarnation): void {
     life.process.kill();
     this.#stopping.delete(member);
     member.life = null;
@@ -346,7 +346,7 @@ export class SimulatedCluster {
   }
 
   /** The member could not go on: its process ends. Whether it had a reason is judged here. */
-  #failed(member: SimulatedMember, life: MemberLife, error: unknown): void {
+  #failed(member: SimulatedMember, life: MemberIncarnation, error: unknown): void {
     if (member.life !== life || !life.process.isAlive) return;
     this.counts.failures++;
     const isInjected = member.disk.faultsCount > 0 && isStorageError(error);
@@ -363,7 +363,7 @@ export class SimulatedCluster {
   }
 
   /** The member says that it has been removed: production stops it then. */
-  #left(member: SimulatedMember, life: MemberLife): void {
+  #left(member: SimulatedMember, life: MemberIncarnation): void {
     const { network } = this.#options;
     if (member.life !== life) return;
     this.counts.removals++;
@@ -379,7 +379,7 @@ export class SimulatedCluster {
     return this.members.some((other) => other.member?.store.members.isRemoved(member.id) === true);
   }
 
-  #checkLeaks(member: SimulatedMember, life: MemberLife): void {
+  #checkLeaks(member: SimulatedMember, life: MemberIncarnation): void {
     const timers = life.process.armedTimers();
     if (timers.length > 0) {
       this.violations.push(

@@ -60,8 +60,8 @@ test("Member does not revoke a lease that another leader has renewed while it wa
         request,
         { timeoutMs: null },
         {
-          answered: (answer) => {
-            result.answer = answer;
+          answered: (response) => {
+            result.answer = response;
           },
           failed: () => {},
           lost: () => {},
@@ -80,8 +80,8 @@ test("Member does not revoke a lease that another leader has renewed while it wa
     cluster.resume(old);
     await scheduler.run(scheduler.nowMs + 600);
     const request = etcdserverpb.encodeLeaseLeasesRequest({});
-    const answer = await call("Lease/LeaseLeases", request);
-    assert.deepEqual(etcdserverpb.decodeLeaseLeasesResponse(answer!).leases, [{ ID }]);
+    const response = await call("Lease/LeaseLeases", request);
+    assert.deepEqual(etcdserverpb.decodeLeaseLeasesResponse(response!).leases, [{ ID }]);
     assert.deepEqual(cluster.violations, []);
   } finally {
     undo();
@@ -262,8 +262,8 @@ async function takeBackVoter(meanSyncMs: number): Promise<void> {
         request,
         { timeoutMs: null },
         {
-          answered: (answer) => {
-            outcome = answer;
+          answered: (response) => {
+            outcome = response;
           },
           failed: ({ message }) => {
             outcome = message;
@@ -312,21 +312,21 @@ test("a member whose store writes nothing takes no more entries at the limit, an
     const { backend, store } = follower.member!.disk;
     const { term } = leader.member!.replica.status;
     const put = async (count: number): Promise<number> => {
-      let answeredCount = 0;
+      let respondedCount = 0;
       for (let i = 0; i < count; i++) {
         cluster.connect(leader)!.unary(
           "/etcdserverpb.KV/Put",
           etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) }),
           { timeoutMs: null },
           {
-            answered: () => answeredCount++,
+            answered: () => respondedCount++,
             failed: ({ message }) => assert.fail(message),
             lost: (reason) => assert.fail(reason),
           },
         );
         await scheduler.run(scheduler.nowMs + 20);
       }
-      return answeredCount;
+      return respondedCount;
     };
     await put(10);
     const { revision } = store;
@@ -499,14 +499,14 @@ test("Leader hands over when its disk hangs, and leases that are renewed live on
     const leader = cluster.leader()!;
     const follower = cluster.members.find((member) => member !== leader)!;
     const call = async (member: SimulatedMember, method: string, request: Uint8Array) => {
-      const outcome = { isAnswered: false };
+      const outcome = { hasResponded: false };
       cluster.connect(member)!.unary(
         `/etcdserverpb.${method}`,
         request,
         { timeoutMs: null },
         {
           answered: () => {
-            outcome.isAnswered = true;
+            outcome.hasResponded = true;
           },
           failed: () => {},
           lost: () => {},
@@ -520,7 +520,7 @@ test("Leader hands over when its disk hangs, and leases that are renewed live on
     for (let i = 0; i < 50; i++) await call(leader, "KV/Put", put);
     const ID = 7n;
     const grant = etcdserverpb.encodeLeaseGrantRequest({ ID, TTL: 8 });
-    assert.ok((await call(follower, "Lease/LeaseGrant", grant)).isAnswered);
+    assert.ok((await call(follower, "Lease/LeaseGrant", grant)).hasResponded);
 
     setDisk(leader, 30_000);
     await call(follower, "KV/Put", put);

@@ -94,8 +94,8 @@ class Story {
   }
 
   async put(key: string, value: string): Promise<void> {
-    const answer = await this.ask("Put", { key: utf8ToBytes(key), value: utf8ToBytes(value) });
-    const { revision } = etcdserverpb.decodePutResponse(answer).header!;
+    const response = await this.ask("Put", { key: utf8ToBytes(key), value: utf8ToBytes(value) });
+    const { revision } = etcdserverpb.decodePutResponse(response).header!;
     this.#puts.push({ key, value, revision });
   }
 
@@ -194,8 +194,8 @@ test("reads whose permission is taken away give nothing from then on", async () 
   await story.ask("RoleGrantPermission", { name: "reader", perm });
   await story.ask("AuthEnable", {});
   const logIn = async (name: string): Promise<CallMetadata> => {
-    const answer = await story.ask("Authenticate", { name, password });
-    return { token: etcdserverpb.decodeAuthenticateResponse(answer).token };
+    const response = await story.ask("Authenticate", { name, password });
+    return { token: etcdserverpb.decodeAuthenticateResponse(response).token };
   };
   const [root, reader] = [await logIn("root"), await logIn("reader")];
   await story.pass(1000);
@@ -209,8 +209,8 @@ test("reads whose permission is taken away give nothing from then on", async () 
   const overtaken = reads.filter(isOpen);
   await story.judge(reads);
   assert.ok(overtaken.length > 0);
-  const refusals: string[] = [errorTable.PermissionDenied.text, errorTable.AuthOldRevision.text];
-  for (const { error } of overtaken) assert.ok(refusals.includes(error!), String(error));
+  const rejections: string[] = [errorTable.PermissionDenied.text, errorTable.AuthOldRevision.text];
+  for (const { error } of overtaken) assert.ok(rejections.includes(error!), String(error));
 });
 
 test("a member that stops in the middle of reads ends them all, and leaves no timer", async () => {

@@ -32,8 +32,8 @@ function call(
     request,
     { timeoutMs: null },
     {
-      answered: (answer) => {
-        outcome.answer = answer;
+      answered: (response) => {
+        outcome.answer = response;
       },
       failed: ({ message }) => {
         outcome.error = message;

@@ -15,7 +15,7 @@ import { SimulatedCluster } from "../cluster/cluster.ts";
 import type { Plan } from "../run/plan.ts";
 import { NEW_RELEASE, OLD_RELEASE } from "../run/releases.ts";
 import { ProcessFile, ProcessFileSystem } from "../world/disk.ts";
-import { DiskDamage } from "../world/disk-damage.ts";
+import { DiskDamage } from "../world/disk-corruption.ts";
 import { ProcessBackend } from "../world/engine.ts";
 import { Network } from "../world/network.ts";
 import { SimulatedPeerRequests } from "../world/peer-requests.ts";
@@ -451,9 +451,9 @@ export const plantedBugs: readonly PlantedBug[] = [
     plant: () =>
       patch(
         Store.prototype,
-        "beginApplying",
+        "startApply",
         (original) =>
-          function beginApplying(this: Store, entry, context, isOver) {
+          function startApply(this: Store, entry, context, isOver) {
             if (!this.auth.isEnabled || entry.data === null || entry.data.length === 0) {
               return original.call(this, entry, context, isOver);
             }

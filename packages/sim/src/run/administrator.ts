@@ -13,7 +13,7 @@ import type { Scheduler } from "../world/scheduler.ts";
 import type { Trace } from "../world/trace.ts";
 
 /** With the answer, or with why there is none. */
-type Done = (answer: Uint8Array | null, error: string | null) => void;
+type Done = (response: Uint8Array | null, error: string | null) => void;
 
 const CLUSTER = "/etcdserverpb.Cluster";
 const MAINTENANCE = "/etcdserverpb.Maintenance";
@@ -59,16 +59,16 @@ export class Administrator {
     const host = this.#cluster.addHost();
     this.#prepared.push(host);
     const request = etcdserverpb.encodeMemberAddRequest({ peerURLs: [host.url], isLearner });
-    this.#call(`${CLUSTER}/MemberAdd`, request, (answer) => {
-      if (answer !== null) this.counts.added++;
+    this.#call(`${CLUSTER}/MemberAdd`, request, (response) => {
+      if (response !== null) this.counts.added++;
     });
   }
 
   promoteLearners(): void {
     for (const id of this.#ids((member) => member.isLearner)) {
       const request = etcdserverpb.encodeMemberPromoteRequest({ ID: id });
-      this.#call(`${CLUSTER}/MemberPromote`, request, (answer) => {
-        if (answer !== null) this.counts.promoted++;
+      this.#call(`${CLUSTER}/MemberPromote`, request, (response) => {
+        if (response !== null) this.counts.promoted++;
       });
     }
   }
@@ -107,8 +107,8 @@ export class Administrator {
     const id = random.pick(voters);
     this.#removing.add(id);
     const request = etcdserverpb.encodeMemberRemoveRequest({ ID: id });
-    this.#call(`${CLUSTER}/MemberRemove`, request, (answer) => {
-      if (answer === null) return;
+    this.#call(`${CLUSTER}/MemberRemove`, request, (response) => {
+      if (response === null) return;
       this.counts.removed++;
       done();
     });
@@ -221,7 +221,7 @@ export class Administrator {
     }
     const name = path.slice(path.lastIndexOf("/") + 1);
     let isOpen = true;
-    const end = (answer: Uint8Array | null, error: string | null): void => {
+    const end = (response: Uint8Array | null, error: string | null): void => {
       if (!isOpen) return;
       isOpen = false;
       timer.cancel();
@@ -230,7 +230,7 @@ export class Administrator {
         this.counts.refused++;
         credentials?.refused(error);
       }
-      done(answer, error);
+      done(response, error);
     };
     const timer = this.#scheduler.after(TIMEOUT_MS, () => end(null, "deadline exceeded"));
     connection.unary(

@@ -10,7 +10,7 @@ import { etcdserverpb } from "@kvorum/proto";
 import type { Store } from "@kvorum/store";
 import { minorOf } from "../checks/cluster-versions.ts";
 import type { SimulatedCluster, SimulatedMember } from "../cluster/cluster.ts";
-import type { MemberLife } from "../cluster/member-life.ts";
+import type { MemberIncarnation } from "../cluster/member-incarnation.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import type { Trace } from "../world/trace.ts";
 import type { Administrator } from "./administrator.ts";
@@ -22,7 +22,7 @@ const OLD_VERSION = "3.6.0";
 /** Between two looks at what is to be done next. */
 const LOOK_MS = 100;
 /** The next member is not touched before the last one serves again, or this long has passed. */
-const PATIENCE_MS = 2000;
+const WAIT_LIMIT_MS = 2000;
 const { ENABLE, CANCEL } = etcdserverpb.DowngradeAction;
 
 /** Releases of the founders in turn, and what the operator begins when; from the plan's seed. */
@@ -57,7 +57,8 @@ export class Releases {
   #isAsking = false;
   #isPaused = false;
   /** The member that is being replaced, with the life that is to end. */
-  #current: { readonly member: SimulatedMember; readonly life: MemberLife | null } | null = null;
+  #current: { readonly member: SimulatedMember; readonly life: MemberIncarnation | null } | null =
+    null;
   #currentSinceMs = 0;
 
   constructor(options: {
@@ -144,7 +145,7 @@ export class Releases {
     if (this.#current === null) return;
     const { member, life } = this.#current;
     const isBack = member.life !== life && member.life?.isServing === true;
-    const hasWaited = this.#scheduler.nowMs - this.#currentSinceMs > PATIENCE_MS;
+    const hasWaited = this.#scheduler.nowMs - this.#currentSinceMs > WAIT_LIMIT_MS;
     if (isBack || member.isRemoved || (hasWaited && member.life !== life)) this.#current = null;
   }
 

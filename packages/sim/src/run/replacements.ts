@@ -12,7 +12,7 @@ import type { Administrator } from "./administrator.ts";
 
 const LOOK_MS = 100;
 /** Before a step is tried again. */
-const PATIENCE_MS = 700;
+const WAIT_LIMIT_MS = 700;
 
 interface Replacement {
   readonly member: SimulatedMember;
@@ -111,7 +111,7 @@ export class Replacements {
   #advance(replacement: Replacement): void {
     const { member, isLearner } = replacement;
     const { host, id } = member;
-    replacement.nextMs = this.#scheduler.nowMs + PATIENCE_MS;
+    replacement.nextMs = this.#scheduler.nowMs + WAIT_LIMIT_MS;
     const next = this.#cluster.members.find((one) => one.host === host && !one.isRemoved);
     if (next !== undefined) {
       // Refused until it has caught up.

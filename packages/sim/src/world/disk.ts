@@ -15,7 +15,7 @@ import {
   SimulatedDisk,
   type SimulatedFileSystem,
 } from "@kvorum/storage/testing";
-import { DiskDamage } from "./disk-damage.ts";
+import { DiskDamage } from "./disk-corruption.ts";
 import { type Process, SimulatedCrash } from "./process.ts";
 
 export interface DiskSettings {

@@ -19,7 +19,7 @@ import type {
 } from "@kvorum/storage";
 import { buildInMemory, MemoryBackend, revisionKey, StorageError } from "@kvorum/storage";
 import type { CrashKind, MemberDisk } from "./disk.ts";
-import { STORE_FILE } from "./disk-damage.ts";
+import { STORE_FILE } from "./disk-corruption.ts";
 import { type Process, SimulatedCrash } from "./process.ts";
 
 /** What of the store is on a member's disk, across its lives. */

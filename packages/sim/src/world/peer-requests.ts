@@ -113,7 +113,7 @@ export class SimulatedPeerRequests implements PeerRequests {
       }
       const isLost = (): boolean =>
         network.isCut(this.#host.name, target.name) || network.isCut(target.name, this.#host.name);
-      const answer = (action: () => void): void => {
+      const respond = (action: () => void): void => {
         network.scheduler.after(network.delayMs(), () => {
           if (!isLost()) asker.deliver(() => settle(action));
         });
@@ -122,14 +122,14 @@ export class SimulatedPeerRequests implements PeerRequests {
         if (isLost() || target.station !== station) return;
         station.process.deliver(() => {
           ask(station.services()).then(
-            (result) => answer(() => resolve(result)),
+            (result) => respond(() => resolve(result)),
             (error: unknown) => {
               if (error instanceof RequestError || error instanceof PeerRequestError) {
-                answer(() => reject(error));
+                respond(() => reject(error));
                 return;
               }
               // Production's member ends with it, and whoever asked learns only that it failed.
-              answer(() => reject(new PeerRequestError("Internal Server Error")));
+              respond(() => reject(new PeerRequestError("Internal Server Error")));
               station.process.deliver(() => {
                 throw error;
               });

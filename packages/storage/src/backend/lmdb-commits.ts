@@ -11,7 +11,7 @@
  * A commit that times out is an error. Time during which the process is suspended is excluded.
  */
 
-import { afterAttentive, type TimerHandle, type Timers } from "@kvorum/base";
+import { setSuspendAwareTimeout, type TimerHandle, type Timers } from "@kvorum/base";
 import { queueMicrotask } from "@kvorum/base/microtask";
 import { StorageError } from "../errors.ts";
 import { COMMIT_TIMEOUT_MS, LARGE_COMMIT_BYTES, LARGE_COMMIT_OPERATIONS } from "../limits.ts";
@@ -189,7 +189,7 @@ export class LmdbCommits {
     this.#begun++;
     this.#begunMs = this.#nowMs();
     const timeoutMs = this.#options.commitTimeoutMs ?? COMMIT_TIMEOUT_MS;
-    this.#watchdog = afterAttentive(this.#options.timers, timeoutMs, () => {
+    this.#watchdog = setSuspendAwareTimeout(this.#options.timers, timeoutMs, () => {
       const cause = new Error(`no answer within ${timeoutMs} ms`);
       lifetime.fail(
         new StorageError("commit-stalled", { action: "commit to", path: files.path, cause }),

@@ -195,7 +195,7 @@ export class LmdbEngine {
         if (overrides.size > 0 && overrides.has(bytesToLatin1(key))) continue;
         const value = records.value(i);
         const isAppended = mayAppend && value.length >= APPENDED_FROM_BYTES;
-        if (isAppended) revisions.put(key, value, APPEND).catch(toldByBatch);
+        if (isAppended) revisions.put(key, value, APPEND).catch(reportedByBatch);
         else ignore(revisions.put(key, value));
       }
       for (const bucket of bucketNames) {
@@ -324,8 +324,8 @@ function pagesOf(stats: EngineStats): number {
 
 /** The cause of a failed commit. The package reports it in a separate promise, which may never settle. */
 async function commitReason(error: unknown): Promise<unknown> {
-  const told = (error as { commitError?: Promise<unknown> }).commitError;
-  const reason = await told?.catch((rejection: unknown) => rejection);
+  const reported = (error as { commitError?: Promise<unknown> }).commitError;
+  const reason = await reported?.catch((rejection: unknown) => rejection);
   return reason ?? error;
 }
 
@@ -333,7 +333,7 @@ async function commitReason(error: unknown): Promise<unknown> {
 const APPEND = { append: true } as unknown as number;
 
 /** An append returns a separate promise. A failed commit also rejects the batch's, which is handled. */
-function toldByBatch(): void {}
+function reportedByBatch(): void {}
 
 /** Inside a batch, writes return a shared, settled promise. The batch's promise reports the outcome. */
 function ignore(_promise: Promise<boolean>): void {}

@@ -8,7 +8,7 @@ import { after, test } from "node:test";
 import { utf8ToBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
 import { allDbs } from "lmdb";
-import { lmdbEngine } from "../exchange/engine.ts";
+import { lmdbEngine } from "../import-export/engine.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import type { Backend } from "./backend-port.ts";
 import { revisionKey } from "./buckets.ts";
@@ -91,7 +91,7 @@ test("a copy of a sparse store is its own file where a compact one could fill th
     [1 << 20, false],
     [1 << 30, true],
   ] as const) {
-    fileSystem.freeBytes = (asked) => (asked === directory ? freeBytes : 0);
+    fileSystem.freeBytes = (requested) => (requested === directory ? freeBytes : 0);
     const copy = await crowded.copies!.open(backend, path);
     assert.equal(fs.existsSync(path), isCompact);
     assert.equal(copy.sizeBytes < backend.sizeBytes / 4, isCompact);

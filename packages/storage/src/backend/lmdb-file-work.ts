@@ -6,7 +6,7 @@
 import { assert } from "@kvorum/base";
 import { StorageError } from "../errors.ts";
 import type { OpenFile } from "../file-system.ts";
-import { hasRoom } from "../free-room.ts";
+import { hasCapacity } from "../free-space.ts";
 import type { BuiltStore, StoreCopy } from "./backend-port.ts";
 import { engineFailure, isPageLeak } from "./engine-failure.ts";
 import type { LmdbCommits } from "./lmdb-commits.ts";
@@ -196,7 +196,7 @@ export class LmdbFileWork {
     const { sizeBytes, sizeInUseBytes } = store.sizes();
     const isWorthCompacting =
       sizeInUseBytes < sizeBytes * MIN_SHARE_IN_USE &&
-      hasRoom(fileSystem, { path, sizeBytes: sizeInUseBytes });
+      hasCapacity(fileSystem, { path, sizeBytes: sizeInUseBytes });
     let pin: PagesPin | null = null;
     try {
       const isLive = !isWorthCompacting || !(await this.#tryCopyCompact(path));

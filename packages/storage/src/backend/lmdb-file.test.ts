@@ -6,10 +6,10 @@ import { after, test } from "node:test";
 import type { OpenFile } from "../file-system.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { pageBytesOf } from "../testing/lmdb-files.ts";
+import { RunningStore } from "./live-store-reader.ts";
 import { LmdbBackend } from "./lmdb-backend.ts";
 import { checkLmdbFile } from "./lmdb-file.ts";
 import { LMDB_FILE } from "./lmdb-store-files.ts";
-import { RunningStore } from "./running-store.ts";
 
 const directory = fs.mkdtempSync(join(tmpdir(), "kvorum-lmdb-file-"));
 after(() => fs.rmSync(directory, { recursive: true, force: true }));

@@ -13,7 +13,7 @@ import type { BucketName } from "../backend/buckets.ts";
 import { LmdbBackend } from "../backend/lmdb-backend.ts";
 import { BboltReader } from "../bbolt/reader.ts";
 import { validateBbolt } from "../bbolt/validator.ts";
-import { exportBbolt, exportedBuckets, importBbolt } from "../exchange/exchange.ts";
+import { exportBbolt, exportedBuckets, importBbolt } from "../import-export/exchange.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { SnapshotFiles } from "../snapshot/snapshot-files.ts";
 import { cleanUpGoMembers, freshDirectory, GoMember, skipWithoutGo } from "../testing/go-member.ts";

@@ -642,14 +642,14 @@ function parts(node: Node, change: Write | Truncation | NameChange): UnsyncedCha
   const base = { order: change.order, path: node.path, sector: 0 };
   if ("names" in change) return [{ ...base, kind: "name" }];
   if (change.kind === "truncation") return [{ ...base, kind: "length" }];
-  const asked: UnsyncedChange[] = [];
-  if (change.length !== null) asked.push({ ...base, kind: "length" });
+  const requested: UnsyncedChange[] = [];
+  if (change.length !== null) requested.push({ ...base, kind: "length" });
   const first = Math.floor(change.offset / SECTOR_BYTES);
   const last = Math.floor((change.offset + Math.max(0, change.bytes.length - 1)) / SECTOR_BYTES);
   for (let sector = 0; sector <= last - first; sector++) {
-    asked.push({ ...base, kind: "sector", sector });
+    requested.push({ ...base, kind: "sector", sector });
   }
-  return asked;
+  return requested;
 }
 
 /** The part of a write that falls into its n-th sector. */

@@ -12,8 +12,8 @@
 import { dirname, join } from "node:path";
 import { isOutOfSpace } from "../errors.ts";
 import type { FileSystem, OpenFile } from "../file-system.ts";
-import { reservableBytes } from "../free-room.ts";
-import { WAL_FILL_SLICE_BYTES, WAL_FIRST_ROOM_BYTES, WAL_READ_WINDOW_BYTES } from "../limits.ts";
+import { reservableBytes } from "../free-space.ts";
+import { WAL_FILL_SLICE_BYTES, WAL_INITIAL_SPACE_BYTES, WAL_READ_WINDOW_BYTES } from "../limits.ts";
 import type { LogContents } from "./log-reader.ts";
 import { RecordWriter } from "./record.ts";
 import { lockOrThrow } from "./segment-lock.ts";
@@ -41,7 +41,7 @@ interface TailOptions {
  * Zero-fills the segment from `offset`, writing at most `maxFilledBytes`. Returns its capacity in
  * bytes.
  */
-export function addFirstRoom(
+export function addInitialSpace(
   file: OpenFile,
   options: {
     readonly offset: number;
@@ -50,7 +50,7 @@ export function addFirstRoom(
   },
 ): number {
   const { offset, segmentBytes, maxFilledBytes = Number.POSITIVE_INFINITY } = options;
-  const roomBytes = firstRoomBytes(offset, segmentBytes);
+  const roomBytes = initialSpaceBytes(offset, segmentBytes);
   const filledEnd = Math.min(roomBytes, offset + maxFilledBytes);
   const zeros = new Uint8Array(Math.min(WAL_FILL_SLICE_BYTES, Math.max(0, filledEnd - offset)));
   for (let at = offset; at < filledEnd; at += zeros.length) {
@@ -73,7 +73,7 @@ export function rewriteTail(old: OpenFile, options: TailOptions): FirstSegment {
     old.truncate(contents.endOffset);
     const end = writeRecords(old, old, contents);
     old.sync();
-    return { file: old, ...end, roomBytes: firstRoomBytes(end.offset, segmentBytes) };
+    return { file: old, ...end, roomBytes: initialSpaceBytes(end.offset, segmentBytes) };
   }
   const { file } = copy;
   try {
@@ -99,7 +99,7 @@ function copyTail(
     file = fileSystem.open(path, "create");
     lockOrThrow(file);
     const end = writeRecords(old, file, contents);
-    const roomBytes = addFirstRoom(file, {
+    const roomBytes = addInitialSpace(file, {
       offset: end.offset,
       segmentBytes,
       maxFilledBytes: reservableBytes(fileSystem, dirname(path)),
@@ -134,6 +134,6 @@ function writeRecords(
   return { offset: head.length, crc: head.crc };
 }
 
-function firstRoomBytes(offset: number, segmentBytes: number): number {
-  return Math.min(segmentBytes, offset + WAL_FIRST_ROOM_BYTES);
+function initialSpaceBytes(offset: number, segmentBytes: number): number {
+  return Math.min(segmentBytes, offset + WAL_INITIAL_SPACE_BYTES);
 }

@@ -11,7 +11,7 @@
 
 import { join } from "node:path";
 import type { FileSystem, OpenFile } from "../file-system.ts";
-import { reservableBytes } from "../free-room.ts";
+import { reservableBytes } from "../free-space.ts";
 import { WAL_FILL_SLICE_BYTES } from "../limits.ts";
 
 /** Sync after this many slices, to spread out the I/O. */

@@ -21,7 +21,7 @@ import type { raftpb, walpb } from "@kvorum/proto";
 import { StorageError } from "../errors.ts";
 import type { FileSystem, OpenFile } from "../file-system.ts";
 import { WAL_FILL_PACE, WAL_RETAINED_BUFFER_BYTES, WAL_SEGMENT_BYTES } from "../limits.ts";
-import { addFirstRoom, rewriteTail } from "./first-segment.ts";
+import { addInitialSpace, rewriteTail } from "./first-segment.ts";
 import { FIRST_SEGMENT_DRAFT, prepareLogDirectory } from "./log-directory.ts";
 import { readLog, type SnapshotMarker } from "./log-reader.ts";
 import { RecordWriter } from "./record.ts";
@@ -158,7 +158,7 @@ export class Wal {
     writer.metadata(options.metadata);
     writer.snapshot({ index: 0, term: 0, confState: null });
     file.write(0, writer.bytes, writer.length);
-    const roomBytes = addFirstRoom(file, {
+    const roomBytes = addInitialSpace(file, {
       offset: writer.length,
       segmentBytes: options.segmentBytes ?? WAL_SEGMENT_BYTES,
     });

@@ -30,7 +30,7 @@ function addMember(
 
 function alarm(h: StoreHarness, action: number, type: number, memberID = MEMBER): string[] {
   const outcome = h.apply({ alarm: { action, alarm: type, memberID } });
-  const { alarms } = etcdserverpb.decodeAlarmResponse(outcome.answer!.body);
+  const { alarms } = etcdserverpb.decodeAlarmResponse(outcome.response!.body);
   return alarms.map((a) => `${a.memberID}:${a.alarm}`);
 }
 
@@ -41,7 +41,7 @@ test("apply() of a put answers the new revision, and the previous pair if asked"
   assert.equal(h.put("k", "1", { prevKv: true }).prevKv, null);
   assert.equal(show(h.put("k", "2", { prevKv: true }).prevKv!), "k=1@2");
   const outcome = h.apply({ put: { key: bytes("k"), value: bytes("2") } });
-  assert.equal(outcome.answer!.revision, 4, "an equal value is a write, too");
+  assert.equal(outcome.response!.revision, 4, "an equal value is a write, too");
   assert.equal(h.range("k").kvs[0]!.version, 3);
 });
 
@@ -79,9 +79,9 @@ test("apply() of a put with ignore_value or ignore_lease copies from the key tha
 test("apply() of a delete counts, returns previous pairs in order, and may change nothing", () => {
   const h = new StoreHarness();
   for (const key of ["c", "a", "b", "d"]) h.put(key, key);
-  const answer = h.delete("a", "d", true);
-  assert.equal(answer.deleted, 3);
-  assert.deepEqual(answer.prevKvs.map(show), ["a=a@3", "b=b@4", "c=c@2"]);
+  const response = h.delete("a", "d", true);
+  assert.equal(response.deleted, 3);
+  assert.deepEqual(response.prevKvs.map(show), ["a=a@3", "b=b@4", "c=c@2"]);
   assert.equal(h.store.revision, 6);
   assert.equal(h.delete("a", "d").deleted, 0);
   assert.equal(h.delete("nothing").deleted, 0);
@@ -95,7 +95,7 @@ test("apply() of a delete counts, returns previous pairs in order, and may chang
 test("apply() refuses a put with an unknown lease, and changes nothing", () => {
   const h = new StoreHarness();
   const outcome = h.apply({ put: { key: bytes("k"), lease: 9n } });
-  assert.deepEqual([outcome.error?.code, outcome.answer], ["LeaseNotFound", null]);
+  assert.deepEqual([outcome.error?.code, outcome.response], ["LeaseNotFound", null]);
   assert.equal(h.store.revision, 1);
   assert.equal(h.range("k").count, 0);
 });
@@ -136,7 +136,7 @@ test("apply() of a revoke deletes all keys in one revision, in key order", () =>
   for (const key of ["b", "c", "a"]) h.put(key, "v", { lease: 7n });
   const events: string[] = [];
   const outcome = h.apply({ leaseRevoke: { ID: 7n } });
-  assert.equal(outcome.answer!.revision, 5);
+  assert.equal(outcome.response!.revision, 5);
   h.store.history.scanEvents({ fromRevision: 5, beforeRevision: 6 }, (event) => {
     events.push(`${event.key}@${event.revision}.${event.sub}${event.isTombstone ? "t" : ""}`);
     return true;
@@ -216,7 +216,7 @@ test("apply() over the quota carries the request out and reports no space", () =
   assert.deepEqual(h.hashKv(0), plain.hashKv(0));
   const outcome = h.apply({ put: { key: bytes("z") } });
   assert.deepEqual(
-    [outcome.error?.code, outcome.raiseNoSpace, outcome.answer],
+    [outcome.error?.code, outcome.raiseNoSpace, outcome.response],
     ["NoSpace", true, null],
   );
   assert.deepEqual(h.list("z"), ["z=@5"]);
@@ -277,7 +277,7 @@ test("apply() of an entry that the backend holds changes neither keys, leases no
   h.index = 0;
   for (const [data, type] of log) {
     const outcome = h.applyData(data, type);
-    assert.deepEqual([outcome.isReplay, outcome.answer, outcome.requestId], [true, null, 0n]);
+    assert.deepEqual([outcome.isReplay, outcome.response, outcome.requestId], [true, null, 0n]);
   }
   const change = addMember(h, 5n, "http://a:1");
   assert.deepEqual([change.isReplay, change.confChange, change.error], [true, null, null]);
@@ -420,7 +420,7 @@ test("apply() of auth requests goes on where auth was never set up", () => {
   assert.equal(h.apply({ authEnable: {} }).error?.code, "RootUserNotExist");
   assert.equal(h.apply({ authenticate: { name: "u" } }).error?.code, "AuthNotEnabled");
   assert.equal(h.apply({ authDisable: {} }).error, null);
-  const status = h.apply({ authStatus: {} }).answer!.body;
+  const status = h.apply({ authStatus: {} }).response!.body;
   const { enabled, authRevision } = etcdserverpb.decodeAuthStatusResponse(status);
   assert.deepEqual([enabled, authRevision], [false, 1]);
   assert.equal(h.store.appliedIndex, 4);

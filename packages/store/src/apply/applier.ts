@@ -18,7 +18,6 @@
 
 import { assert, EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
-import type { Answer, ApplyOutcome, CompactionRequested } from "../answer.ts";
 import type { Backend } from "../backend-port.ts";
 import { finishSteps } from "../finish-steps.ts";
 import type { Keyspace } from "../keyspace-v2/keyspace.ts";
@@ -31,6 +30,7 @@ import { EntryParser, parsePut } from "../log-entry/entry-parser.ts";
 import { AuthField, RequestField } from "../log-entry/request-fields.ts";
 import type { Compactor } from "../mvcc/compactor.ts";
 import { type MvccStore, PutFields } from "../mvcc/mvcc-store.ts";
+import type { ApplyOutcome, CompactionRequested, StoreResponse } from "../response.ts";
 import type { AlarmCommands, LeaseCommands, MembershipCommands } from "../seams.ts";
 import type { AuthLayer } from "./auth-port.ts";
 import { ClusterChanges } from "./cluster-changes.ts";
@@ -74,7 +74,7 @@ const ALARMS = 0x12;
 const REPLAYED: ApplyOutcome = {
   requestField: RequestField.NONE,
   requestId: 0n,
-  answer: null,
+  response: null,
   error: null,
   confChange: null,
   raiseNoSpace: false,
@@ -87,7 +87,7 @@ const REPLAYED: ApplyOutcome = {
 /** An entry that is being applied incrementally. */
 interface Unfinished {
   readonly entry: CommittedEntry;
-  readonly steps: Generator<void, Answer>;
+  readonly steps: Generator<void, StoreResponse>;
   /** Releases the holds acquired when the entry first yielded; null until then. */
   release: (() => void) | null;
 }
@@ -108,7 +108,7 @@ export class Applier {
   #isOverQuota = false;
   #compaction: CompactionRequested | null = null;
   /** Set by a request that is applied incrementally. */
-  #steps: Generator<void, Answer> | null = null;
+  #steps: Generator<void, StoreResponse> | null = null;
   #unfinished: Unfinished | null = null;
 
   constructor(parts: ApplierParts, marker: { index: number; term: number }) {
@@ -235,12 +235,12 @@ export class Applier {
     return thrown;
   }
 
-  #outcome(answer: Answer | null, error: RequestError | null): ApplyOutcome {
+  #outcome(response: StoreResponse | null, error: RequestError | null): ApplyOutcome {
     const isTooMuch = error === null && this.#isOverQuota;
     return {
       requestField: this.#parser.field,
       requestId: this.#requestId,
-      answer: isTooMuch ? null : answer,
+      response: isTooMuch ? null : response,
       error: isTooMuch ? new RequestError("NoSpace") : error,
       confChange: null,
       raiseNoSpace: this.#isOverQuota,
@@ -252,7 +252,7 @@ export class Applier {
   }
 
   /** Returns null if the request continues incrementally in `#steps`. */
-  #dispatch(entry: CommittedEntry, context: ApplyContext): Answer | null {
+  #dispatch(entry: CommittedEntry, context: ApplyContext): StoreResponse | null {
     const parser = this.#parser;
     switch (parser.field) {
       case RequestField.PUT:
@@ -280,9 +280,9 @@ export class Applier {
       case RequestField.CLUSTER_MEMBER_ATTR_SET:
       case RequestField.DOWNGRADE_INFO_SET:
         this.#cluster.applySetter(parser.field, parser.body);
-        return this.#answer(EMPTY_BYTES);
+        return this.#respond(EMPTY_BYTES);
       case RequestField.DOWNGRADE_VERSION_TEST:
-        return this.#answer(EMPTY_BYTES);
+        return this.#respond(EMPTY_BYTES);
       default:
         return this.#applyAuth(entry, context);
     }
@@ -290,7 +290,7 @@ export class Applier {
 
   // Keys -------------------------------------------------------------------------------------
 
-  #applyPut(): Answer {
+  #applyPut(): StoreResponse {
     const { alarms, auth, quota } = this.#parts;
     const parser = this.#parser;
     const put = this.#put;
@@ -312,7 +312,7 @@ export class Applier {
     return { revision, body: put.wantsPrevious ? mvcc.writer.finish() : EMPTY_BYTES };
   }
 
-  #applyTxn(request: etcdserverpb.TxnRequest): Answer | null {
+  #applyTxn(request: etcdserverpb.TxnRequest): StoreResponse | null {
     const { alarms, auth, quota } = this.#parts;
     const cost = txnCost(request);
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
@@ -323,7 +323,7 @@ export class Applier {
     return this.#write(txnBody(this.#mvcc, request, { budget, revision: null }));
   }
 
-  #applyDelete(request: etcdserverpb.DeleteRangeRequest): Answer | null {
+  #applyDelete(request: etcdserverpb.DeleteRangeRequest): StoreResponse | null {
     const { alarms, auth } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
     if (auth.isEnabled) auth.checkDeleteRange(this.#parser.caller, request);
@@ -339,7 +339,7 @@ export class Applier {
   }
 
   /** Runs the first slice of a write. Returns null and sets `#steps` if there are more. */
-  #write(steps: Generator<void, Uint8Array>): Answer | null {
+  #write(steps: Generator<void, Uint8Array>): StoreResponse | null {
     this.#mvcc.beginWrite();
     const first = steps.next();
     if (first.done === true) return { revision: this.#mvcc.endWrite(), body: first.value };
@@ -347,32 +347,32 @@ export class Applier {
     return null;
   }
 
-  *#finishWrite(steps: Generator<void, Uint8Array>): Generator<void, Answer> {
+  *#finishWrite(steps: Generator<void, Uint8Array>): Generator<void, StoreResponse> {
     yield;
     const body = yield* steps;
     return { revision: this.#mvcc.endWrite(), body };
   }
 
-  #applyRange(request: etcdserverpb.RangeRequest): Answer {
+  #applyRange(request: etcdserverpb.RangeRequest): StoreResponse {
     const { alarms, auth } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
     if (auth.isEnabled) auth.checkRange(this.#parser.caller, request);
-    return this.#answer(rangeBody(this.#mvcc, request, finishSteps));
+    return this.#respond(rangeBody(this.#mvcc, request, finishSteps));
   }
 
-  #applyCompaction(request: etcdserverpb.CompactionRequest): Answer {
+  #applyCompaction(request: etcdserverpb.CompactionRequest): StoreResponse {
     const { alarms, compactor } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
     // Set even if the compaction fails: a caller waiting for deletions then waits for earlier
     // compactions.
     this.#compaction = { revision: request.revision, isPhysical: request.physical };
     compactor.schedule(request.revision);
-    return this.#answer(EMPTY_BYTES);
+    return this.#respond(EMPTY_BYTES);
   }
 
   // Leases -----------------------------------------------------------------------------------
 
-  #applyGrant(request: etcdserverpb.LeaseGrantRequest, context: ApplyContext): Answer {
+  #applyGrant(request: etcdserverpb.LeaseGrantRequest, context: ApplyContext): StoreResponse {
     const { alarms, leases, quota } = this.#parts;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
     if (alarms.hasNoSpace) throw new RequestError("NoSpace");
@@ -383,14 +383,16 @@ export class Applier {
       nowMs: context.nowMs,
     });
     this.#isOverQuota = !fits;
-    return this.#answer(etcdserverpb.encodeLeaseGrantResponse({ ID: request.ID, TTL: ttlSeconds }));
+    return this.#respond(
+      etcdserverpb.encodeLeaseGrantResponse({ ID: request.ID, TTL: ttlSeconds }),
+    );
   }
 
   /**
    * Deletes the lease's keys in one revision, in key order, then the lease itself in the same
    * batch.
    */
-  #applyRevoke(request: etcdserverpb.LeaseRevokeRequest): Answer | null {
+  #applyRevoke(request: etcdserverpb.LeaseRevokeRequest): StoreResponse | null {
     const { alarms, auth, leases } = this.#parts;
     const mvcc = this.#mvcc;
     if (alarms.hasCorrupt) throw new RequestError("Corrupt");
@@ -409,21 +411,24 @@ export class Applier {
     }
     mvcc.endWrite();
     leases.remove(request.ID);
-    return this.#answer(EMPTY_BYTES);
+    return this.#respond(EMPTY_BYTES);
   }
 
-  #applyCheckpoint(request: etcdserverpb.LeaseCheckpointRequest, context: ApplyContext): Answer {
+  #applyCheckpoint(
+    request: etcdserverpb.LeaseCheckpointRequest,
+    context: ApplyContext,
+  ): StoreResponse {
     const { leases, members, persistsLeaseCheckpoints } = this.#parts;
     leases.checkpoint(request.checkpoints, {
       isPersistent: persistsLeaseCheckpoints || isAtLeast36(members.clusterVersion),
       nowMs: context.nowMs,
     });
-    return this.#answer(EMPTY_BYTES);
+    return this.#respond(EMPTY_BYTES);
   }
 
   // Alarms, membership, auth -------------------------------------------------------------------
 
-  #applyAlarm(request: etcdserverpb.AlarmRequest): Answer {
+  #applyAlarm(request: etcdserverpb.AlarmRequest): StoreResponse {
     const { alarms } = this.#parts;
     const member = { memberID: request.memberID, alarm: request.alarm };
     let listed: readonly etcdserverpb.AlarmMember[];
@@ -442,24 +447,24 @@ export class Applier {
     }
     const { writer } = this.#mvcc;
     for (const alarm of listed) writer.field(ALARMS, etcdserverpb.encodeAlarmMember(alarm));
-    return this.#answer(writer.finish());
+    return this.#respond(writer.finish());
   }
 
-  #applyAuth(entry: CommittedEntry, { nowMs }: ApplyContext): Answer {
+  #applyAuth(entry: CommittedEntry, { nowMs }: ApplyContext): StoreResponse {
     const { auth } = this.#parts;
     const { field, body, caller } = this.#parser;
     assert(
       field >= AuthField.ENABLE && field <= AuthField.ROLE_REVOKE_PERMISSION,
       `entry ${entry.index} carries request ${field}, which this version does not know`,
     );
-    return this.#answer(auth.apply(field, body, caller, { index: entry.index, nowMs }));
+    return this.#respond(auth.apply(field, body, caller, { index: entry.index, nowMs }));
   }
 
   #applyV2({ data, index }: CommittedEntry): ApplyOutcome {
     const { id, command } = decodeV2Request(data!);
     const fault = this.#cluster.faultOf(command);
     const keyspace = this.#cluster.applyV2(command, index);
-    return { ...EMPTY_ENTRY, requestId: id, answer: this.#answer(EMPTY_BYTES), keyspace, fault };
+    return { ...EMPTY_ENTRY, requestId: id, response: this.#respond(EMPTY_BYTES), keyspace, fault };
   }
 
   #applyConfChange(entry: CommittedEntry): ApplyOutcome {
@@ -473,7 +478,7 @@ export class Applier {
     };
   }
 
-  #answer(body: Uint8Array): Answer {
+  #respond(body: Uint8Array): StoreResponse {
     return { revision: this.#mvcc.revision, body };
   }
 }

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToLatin1, SeededRandom } from "@kvorum/base";
 import { etcdserverpb, type Init } from "@kvorum/proto";
-import type { ApplyOutcome } from "../answer.ts";
 import { finishSteps as finish } from "../finish-steps.ts";
+import type { ApplyOutcome } from "../response.ts";
 import { readPinned } from "../testing/pinned-body.ts";
 import { bytes, decodedTxn, rangeRequest, StoreHarness } from "../testing/store-harness.ts";
 import type { WatchBatch } from "../watch/watcher.ts";
@@ -27,10 +27,10 @@ class Twins {
     const data = etcdserverpb.encodeInternalRaftRequest({ header: { ID }, ...request });
     const entry = { index, term: 2, type: 0, data };
     const expected = this.whole.store.apply(entry, { nowMs: 0 });
-    let outcome = this.sliced.store.beginApplying(entry, { nowMs: 0 }, () => true);
+    let outcome = this.sliced.store.startApply(entry, { nowMs: 0 }, () => true);
     while (outcome === null) {
       paused();
-      outcome = this.sliced.store.goOnApplying(() => true);
+      outcome = this.sliced.store.resumeApply(() => true);
     }
     assert.deepEqual(outcome, expected);
     return outcome;
@@ -252,9 +252,9 @@ test("few records that may be long together are answered in steps", () => {
     index++;
     const ID = BigInt(index);
     const data = etcdserverpb.encodeInternalRaftRequest({ header: { ID }, ...request });
-    let outcome = store.beginApplying({ index, term: 2, type: 0, data }, { nowMs: 0 }, () => true);
+    let outcome = store.startApply({ index, term: 2, type: 0, data }, { nowMs: 0 }, () => true);
     let pauses = 0;
-    for (; outcome === null; pauses++) outcome = store.goOnApplying(() => true);
+    for (; outcome === null; pauses++) outcome = store.resumeApply(() => true);
     assert.equal(outcome.error, null);
     return pauses;
   };
@@ -296,8 +296,8 @@ test("a transaction that reads a few short records is answered at once, one with
   const gets = decodedTxn({ success: keys.map((key) => ({ requestRange: { key: bytes(key) } })) });
   const { counters } = h.store;
   const before = { ...counters };
-  const answer = h.store.smallTxnReadOnly(gets);
-  assert.deepEqual(answer, h.store.txnReadOnly(gets));
+  const response = h.store.smallTxnReadOnly(gets);
+  assert.deepEqual(response, h.store.txnReadOnly(gets));
   assert.deepEqual(
     [counters.rangesTotal - before.rangesTotal, counters.txnsTotal - before.txnsTotal],
     [16, 2],
@@ -328,10 +328,10 @@ test("a transaction that writes and reads takes steps from where its answer gets
     const header = { ID: BigInt(index) };
     const data = etcdserverpb.encodeInternalRaftRequest({ header, txn: { success } });
     const entry = { index, term: 2, type: 0, data };
-    let outcome = h.store.beginApplying(entry, { nowMs: 0 }, () => true);
+    let outcome = h.store.startApply(entry, { nowMs: 0 }, () => true);
     let pauses = 0;
-    for (; outcome === null; pauses++) outcome = h.store.goOnApplying(() => true);
-    const { responses } = etcdserverpb.decodeTxnResponse(outcome.answer!.body);
+    for (; outcome === null; pauses++) outcome = h.store.resumeApply(() => true);
+    const { responses } = etcdserverpb.decodeTxnResponse(outcome.response!.body);
     assert.equal(responses.at(-1)!.responseRange!.kvs.length, keys.length);
     return pauses;
   };

@@ -1,9 +1,9 @@
 /** Revokes a lease that has too many keys to delete without yielding. */
 
 import { EMPTY_BYTES } from "@kvorum/base";
-import type { Answer } from "../answer.ts";
 import type { Caller } from "../log-entry/entry-parser.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
+import type { StoreResponse } from "../response.ts";
 import type { LeaseCommands } from "../seams.ts";
 import { slicedSort } from "../sliced-sort.ts";
 import type { AuthLayer } from "./auth-port.ts";
@@ -16,7 +16,7 @@ export function* revokeLargeLease(
   { auth, leases, mvcc }: { auth: AuthLayer; leases: LeaseCommands; mvcc: MvccStore },
   id: bigint,
   caller: Caller,
-): Generator<void, Answer> {
+): Generator<void, StoreResponse> {
   const { stepKeys } = mvcc;
   mvcc.beginWrite();
   const keys = yield* leases.keysInSteps(id, stepKeys);

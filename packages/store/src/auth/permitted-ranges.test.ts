@@ -82,11 +82,11 @@ test("containsKey() and contains() agree with a model that tries every key", () 
       }
       const isEmpty = wanted.end !== "" && wanted.end !== OPEN && wanted.end <= wanted.key;
       if (isEmpty) return;
-      const answer = union.contains(span(wanted.key, wanted.end));
+      const response = union.contains(span(wanted.key, wanted.end));
       // The model knows only some keys: what the union covers, it must cover too.
-      if (answer) assert.equal(covers(perms, wanted), true);
-      if (!covers(perms, wanted)) assert.equal(answer, false);
-      if (wanted.end === "") assert.equal(answer, covers(perms, wanted));
+      if (response) assert.equal(covers(perms, wanted), true);
+      if (!covers(perms, wanted)) assert.equal(response, false);
+      if (wanted.end === "") assert.equal(response, covers(perms, wanted));
     }),
     { seed: 20261120, numRuns: 2000 },
   );

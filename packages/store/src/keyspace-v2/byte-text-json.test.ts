@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { bytesToText, latin1ToBytes, SeededRandom } from "@kvorum/base";
 import { jsonString } from "../json-text.ts";
-import { byteTextJson, byteTextPieces } from "./byte-text-json.ts";
+import { byteTextChunks, byteTextJson } from "./byte-text-json.ts";
 import { eventJson, longEventJson } from "./keyspace-json.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
@@ -15,7 +15,7 @@ function slowJson(text: string): string {
 
 test(`byteTextJson() writes texts, invalid bytes and escapes as Go does (SEED=${SEED})`, () => {
   const random = new SeededRandom(SEED);
-  const pieces = [
+  const chunks = [
     "a",
     "<",
     ">",
@@ -30,8 +30,8 @@ test(`byteTextJson() writes texts, invalid bytes and escapes as Go does (SEED=${
     "\u2028",
     "\u2029",
   ];
-  pieces.push("\u2027", "\ufeff", "\ufffd", "😀", "\u0800");
-  const bytes = pieces.map((piece) => Buffer.from(piece).toString("latin1"));
+  chunks.push("\u2027", "\ufeff", "\ufffd", "😀", "\u0800");
+  const bytes = chunks.map((chunk) => Buffer.from(chunk).toString("latin1"));
   for (let run = 0; run < 2000; run++) {
     let text = "";
     for (let i = random.below(8); i >= 0; i--) {
@@ -48,11 +48,11 @@ test(`long texts come in pieces, whatever is where they are cut (SEED=${SEED})`,
   for (let run = 0; run < 20; run++) {
     const char = bytes[random.below(bytes.length)]!;
     const text = `${"a".repeat(random.below(4))}${char.repeat(20_000)}`;
-    const pieces = [...byteTextPieces(text)];
-    assert.ok(pieces.length > 2);
-    assert.ok(pieces.join("") === slowJson(text), `${run}: ${JSON.stringify(char)}`);
+    const chunks = [...byteTextChunks(text)];
+    assert.ok(chunks.length > 2);
+    assert.ok(chunks.join("") === slowJson(text), `${run}: ${JSON.stringify(char)}`);
   }
-  assert.equal([...byteTextPieces("")].join(""), '""');
+  assert.equal([...byteTextChunks("")].join(""), '""');
 });
 
 test("an event with long values is the same in pieces", () => {
@@ -70,8 +70,8 @@ test("an event with long values is the same in pieces", () => {
   for (const previous of [null, view(""), view(long)]) {
     const event = { action: "set", node: view(long), previous, isRefresh: false } as const;
     let text = "";
-    const write = (piece: string): void => {
-      text += piece;
+    const write = (chunk: string): void => {
+      text += chunk;
     };
     const steps = longEventJson(event, { ...options, write })!;
     assert.ok([...steps].length > 10);

@@ -33,11 +33,11 @@ const forms = Uint8Array.from({ length: 0x80 }, (_, code) => {
 });
 
 export function byteTextJson(text: ByteText): string {
-  return PLAIN.test(text) ? JSON.stringify(text) : [...byteTextPieces(text)].join("");
+  return PLAIN.test(text) ? JSON.stringify(text) : [...byteTextChunks(text)].join("");
 }
 
 /** Chunked version of `byteTextJson`. Each chunk takes less than a millisecond. */
-export function* byteTextPieces(text: ByteText): Generator<string, void> {
+export function* byteTextChunks(text: ByteText): Generator<string, void> {
   const bytes = latin1ToBytes(text);
   const output = new Uint8Array(ESCAPE_BYTES * Math.min(bytes.length, PIECE_BYTES) + 1);
   // Start every chunk with a quote, so that the decoder does not strip a leading U+FEFF as a byte
@@ -69,8 +69,8 @@ export function* byteTextPieces(text: ByteText): Generator<string, void> {
         i += size;
       } else for (const next = i + size; i < next; i++) output[length++] = bytes[i]!;
     }
-    const piece = bytesToUtf8(output.subarray(0, length));
-    yield isFirst ? piece : piece.slice(1);
+    const chunk = bytesToUtf8(output.subarray(0, length));
+    yield isFirst ? chunk : chunk.slice(1);
   }
   yield bytes.length === 0 ? '""' : '"';
 }

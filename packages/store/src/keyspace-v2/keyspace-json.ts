@@ -3,7 +3,7 @@
  * members' snapshots. docs/spec/v2-api.md 3.
  */
 
-import { byteTextJson, byteTextPieces } from "./byte-text-json.ts";
+import { byteTextChunks, byteTextJson } from "./byte-text-json.ts";
 import { formatInstant } from "./instant-text.ts";
 import type { KeyspaceEvent, NodeView } from "./keyspace-event.ts";
 import { SHORT_LISTING_CHARS } from "./limits.ts";
@@ -30,7 +30,7 @@ export function eventJson(event: KeyspaceEvent, options: JsonOptions): string {
  */
 export function longEventJson(
   event: KeyspaceEvent,
-  options: JsonOptions & { readonly write: (piece: string) => void },
+  options: JsonOptions & { readonly write: (chunk: string) => void },
 ): Generator<void, void> | null {
   const values = [event.node, event.previous].flatMap((view) => view?.value ?? []);
   const charsCount = values.reduce((sum, value) => sum + value.length, 0);
@@ -40,7 +40,7 @@ export function longEventJson(
 function* renderEvent(
   event: KeyspaceEvent,
   values: readonly ByteText[],
-  { write, ...options }: JsonOptions & { readonly write: (piece: string) => void },
+  { write, ...options }: JsonOptions & { readonly write: (chunk: string) => void },
 ): Generator<void, void> {
   const [node, previous] = [event.node, event.previous].map(
     (view) => view && { ...view, value: view.value && "" },
@@ -50,8 +50,8 @@ function* renderEvent(
   write(gaps[0]!);
   for (const [i, value] of values.entries()) {
     write('"value":');
-    for (const piece of byteTextPieces(value)) {
-      write(piece);
+    for (const chunk of byteTextChunks(value)) {
+      write(chunk);
       yield;
     }
     write(gaps[i + 1]!);

@@ -295,16 +295,16 @@ test("a large tree is gone at once, its records later, whatever takes its place 
   const fill = (value: string): void => {
     for (let i = 0; i <= REMOVED_AT_ONCE; i++) set(keyspace, `/d/${i % 7}/${i}`, value, NOW);
   };
-  const heard: string[] = [];
+  const received: string[] = [];
   for (const path of ["/1/d/3/3", "/1/d/3/none", "/1/d/4"]) {
-    const deliver = (event: KeyspaceEvent): void => void heard.push(`${path} ${event.action}`);
+    const deliver = (event: KeyspaceEvent): void => void received.push(`${path} ${event.action}`);
     keyspace.watch({ path, isRecursive: false, isStream: true, deliver, end: () => {} }, 0);
   }
   fill("old");
-  heard.length = 0;
+  received.length = 0;
   const recordsCount = countRecords(backend);
   keyspace.delete("/1/d", { isDirectory: false, isRecursive: true });
-  assert.deepEqual(heard.sort(), ["/1/d/3/3 delete", "/1/d/4 delete"]);
+  assert.deepEqual(received.sort(), ["/1/d/3/3 delete", "/1/d/4 delete"]);
   assert.equal(json(keyspace.get("/1", ALL)), '{"action":"get","node":{"dir":true}}');
   assert.ok(keyspace.hasLeftovers && countRecords(backend) >= recordsCount - 1);
   // A second generation, removed as well, and a third that stays.

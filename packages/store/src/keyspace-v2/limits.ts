@@ -13,7 +13,7 @@ export const LISTING_STEP_NODES = 50;
 /** Path comparisons per step of a sorted listing. */
 export const LISTING_STEP_COMPARISONS = 1000;
 /** Number of buffered JSON characters at which a chunk is written. */
-export const LISTING_PIECE_CHARS = 32 * 1024;
+export const LISTING_CHUNK_CHARS = 32 * 1024;
 /**
  * Maximum size, in nodes, of a removed tree whose records are deleted by the entry itself. Larger
  * trees are deleted later.

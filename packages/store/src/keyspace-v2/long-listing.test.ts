@@ -54,8 +54,8 @@ test("longListing() gives the bytes of get(), whatever changes meanwhile", () =>
     for (let i = 0; i < 800; i++) set(keyspace, randomKey(random), `<${i}>`);
     const options = { isRecursive: true, isSorted: round % 2 === 0 };
     const expected = eventJson(keyspace.get("/1", options), JSON_OPTIONS);
-    const pieces: string[] = [];
-    const write = (piece: string) => pieces.push(piece);
+    const chunks: string[] = [];
+    const write = (chunk: string) => chunks.push(chunk);
     const listing = keyspace.longListing("/1", { ...options, ...JSON_OPTIONS, write });
     assert.ok(listing !== null, `seed ${SEED}`);
     let stepsCount = 0;
@@ -64,8 +64,8 @@ test("longListing() gives the bytes of get(), whatever changes meanwhile", () =>
       for (let i = 0; i < 10; i++) changeSomething(keyspace, random);
     }
     assert.ok(stepsCount > 4, `${stepsCount} steps, seed ${SEED}`);
-    assert.ok(pieces.length > 1);
-    assert.equal(pieces.join(""), expected, `seed ${SEED}, round ${round}`);
+    assert.ok(chunks.length > 1);
+    assert.equal(chunks.join(""), expected, `seed ${SEED}, round ${round}`);
   }
 });
 
@@ -91,9 +91,9 @@ test("longListing() lists one level where it is not recursive, and hidden nodes 
   for (let i = 0; i <= SHORT_LISTING_NODES; i++) set(keyspace, `/_h/${i}/below`, "x");
   set(keyspace, "/_h/_not", "x");
   const options = { isRecursive: false, isSorted: false };
-  const pieces: string[] = [];
-  const write = (piece: string) => pieces.push(piece);
+  const chunks: string[] = [];
+  const write = (chunk: string) => chunks.push(chunk);
   const listing = keyspace.longListing("/1/_h", { ...options, ...JSON_OPTIONS, write });
   assert.equal([...listing!].length > 1, true);
-  assert.equal(pieces.join(""), eventJson(keyspace.get("/1/_h", options), JSON_OPTIONS));
+  assert.equal(chunks.join(""), eventJson(keyspace.get("/1/_h", options), JSON_OPTIONS));
 });

@@ -7,7 +7,7 @@ import { slicedSort } from "../sliced-sort.ts";
 import type { ListingOptions, NodeView } from "./keyspace-event.ts";
 import { directoryJson, type JsonOptions, nodeJson } from "./keyspace-json.ts";
 import {
-  LISTING_PIECE_CHARS,
+  LISTING_CHUNK_CHARS,
   LISTING_STEP_COMPARISONS,
   LISTING_STEP_NODES,
   SHORT_LISTING_CHARS,
@@ -19,7 +19,7 @@ import type { TreeSnapshot } from "./tree-snapshot.ts";
 export type LongListingOptions = ListingOptions &
   JsonOptions & {
     /** Receives the next chunk of JSON. */
-    readonly write: (piece: string) => void;
+    readonly write: (chunk: string) => void;
   };
 
 interface OpenDirectory {
@@ -70,7 +70,7 @@ export function* renderListing(
         open.push(yield* openDirectory(child, snapshot, options));
       } else text += nodeJson(snapshot.viewOf(child), options);
     }
-    const isPiece = text.length >= LISTING_PIECE_CHARS;
+    const isPiece = text.length >= LISTING_CHUNK_CHARS;
     if (isPiece) {
       options.write(text);
       text = "";

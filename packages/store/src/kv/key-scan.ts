@@ -3,9 +3,9 @@
  * resume from, so the store may be written. The caller must keep the revision from being compacted.
  */
 
-import type { AnswerWriter } from "../mvcc/answer-writer.ts";
 import type { KeyIndex, KeyRange } from "../mvcc/key-index.ts";
 import { keyAfter } from "../mvcc/key-range.ts";
+import type { ResponseWriter } from "../mvcc/response-writer.ts";
 import type { SliceBudget } from "./slice-budget.ts";
 
 /** Key numbers that are prefetched together. Shared, because no scan keeps them across a yield. */
@@ -76,7 +76,7 @@ export function* countKeys(
  */
 export function* collectOutput(
   scan: Generator<void, void>,
-  writer: AnswerWriter,
+  writer: ResponseWriter,
 ): Generator<void, Uint8Array[]> {
   const chunks: Uint8Array[] = [];
   for (;;) {

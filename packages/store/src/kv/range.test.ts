@@ -24,7 +24,7 @@ test("range() of a fresh store says revision 1, and the first put says 2", () =>
   assert.equal(h.store.range(rangeRequest("k")).revision, 1);
   assert.equal(h.store.revision, 1);
   assert.equal(h.store.compactRevision, -1);
-  assert.equal(h.apply({ put: { key: bytes("k") } }).answer!.revision, 2);
+  assert.equal(h.apply({ put: { key: bytes("k") } }).response!.revision, 2);
 });
 
 test("range() at an old revision returns old data with the current header revision", () => {
@@ -57,38 +57,38 @@ test("range() of 0x00 to 0x00 returns everything, of key to 0x00 every key from 
 test("range() with an end not above the key is empty and no error", () => {
   const h = quirkStore();
   for (const rangeEnd of ["a", "b"]) {
-    const answer = h.range("b", { rangeEnd });
-    assert.equal(answer.count, 0);
-    assert.equal(answer.kvs.length, 0);
+    const response = h.range("b", { rangeEnd });
+    assert.equal(response.count, 0);
+    assert.equal(response.kvs.length, 0);
   }
 });
 
 test("range() takes limit 0 and a negative limit as no limit", () => {
   const h = quirkStore();
   for (const limit of [0, -1]) {
-    const answer = h.range("a", { ...ALL, limit });
-    assert.equal(answer.kvs.length, 4);
-    assert.equal(answer.more, false);
-    assert.equal(answer.count, 4);
+    const response = h.range("a", { ...ALL, limit });
+    assert.equal(response.kvs.length, 4);
+    assert.equal(response.more, false);
+    assert.equal(response.count, 4);
   }
 });
 
 test("range() with a limit says that there is more, and counts all", () => {
   const h = quirkStore();
-  const answer = h.range("a", { ...ALL, limit: 3 });
-  assert.equal(answer.kvs.length, 3);
-  assert.equal(answer.more, true);
-  assert.equal(answer.count, 4);
+  const response = h.range("a", { ...ALL, limit: 3 });
+  assert.equal(response.kvs.length, 3);
+  assert.equal(response.more, true);
+  assert.equal(response.count, 4);
   const exact = h.range("a", { ...ALL, limit: 4 });
   assert.equal(exact.more, false);
 });
 
 test("range() with count_only ignores limit and filters", () => {
   const h = quirkStore();
-  const answer = h.range("a", { ...ALL, countOnly: true, limit: 1, minModRevision: 7 });
-  assert.equal(answer.count, 4);
-  assert.equal(answer.kvs.length, 0);
-  assert.equal(answer.more, false);
+  const response = h.range("a", { ...ALL, countOnly: true, limit: 1, minModRevision: 7 });
+  assert.equal(response.count, 4);
+  assert.equal(response.kvs.length, 0);
+  assert.equal(response.more, false);
   assert.equal(h.range("a", { countOnly: true }).count, 1);
   assert.equal(h.range("zz", { countOnly: true }).count, 0);
 });
@@ -103,10 +103,10 @@ test("range() filters by revisions after the fetch: count is of the range, more 
     [{ maxModRevision: 4, minModRevision: 4 }, ["c=1@4"]],
   ] as const;
   for (const [filter, expected] of filters) {
-    const answer = h.range("a", { ...ALL, ...filter });
+    const response = h.range("a", { ...ALL, ...filter });
     assert.deepEqual(h.list("a", { ...ALL, ...filter }), expected);
-    assert.equal(answer.count, 4);
-    assert.equal(answer.more, false);
+    assert.equal(response.count, 4);
+    assert.equal(response.more, false);
   }
   const limited = h.range("a", { ...ALL, minModRevision: 4, limit: 2 });
   assert.deepEqual([limited.count, limited.more, limited.kvs.length], [4, true, 2]);
@@ -140,18 +140,18 @@ test("range() with an explicit order sorts the whole range before the limit", ()
     [SortTarget.CREATE, SortOrder.DESCEND, ["d=5@5", "c=1@4"]],
   ] as const;
   for (const [sortTarget, sortOrder, expected] of cases) {
-    const answer = h.range("a", { ...ALL, sortTarget, sortOrder, limit: 2 });
+    const response = h.range("a", { ...ALL, sortTarget, sortOrder, limit: 2 });
     assert.deepEqual(h.list("a", { ...ALL, sortTarget, sortOrder, limit: 2 }), expected);
-    assert.equal(answer.more, true);
-    assert.equal(answer.count, 4);
+    assert.equal(response.more, true);
+    assert.equal(response.count, 4);
   }
 });
 
 test("range() without an order but with a target sorts only the first limit + 1 keys", () => {
   const h = quirkStore();
   // Fetched are a, b, c; by mod revision that is b, c, a.
-  const answer = h.list("a", { ...ALL, sortTarget: SortTarget.MOD, limit: 2 });
-  assert.deepEqual(answer, ["b=9@3", "c=1@4"]);
+  const response = h.list("a", { ...ALL, sortTarget: SortTarget.MOD, limit: 2 });
+  assert.deepEqual(response, ["b=9@3", "c=1@4"]);
 });
 
 test("range() with keys_only keeps versions and revisions and drops value and lease", () => {

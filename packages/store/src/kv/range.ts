@@ -5,9 +5,9 @@
 
 import { EMPTY_BYTES } from "@kvorum/base";
 import { type etcdserverpb, int64Size } from "@kvorum/proto";
-import type { AnswerWriter } from "../mvcc/answer-writer.ts";
 import { keyAfter } from "../mvcc/key-range.ts";
 import type { MvccStore } from "../mvcc/mvcc-store.ts";
+import type { ResponseWriter } from "../mvcc/response-writer.ts";
 import { copyBytes, writeCounter } from "../mvcc/varint.ts";
 import { FoundRevision, KVS } from "./found-revision.ts";
 import { joinChunks } from "./join-chunks.ts";
@@ -185,7 +185,7 @@ export function readKey(
 }
 
 /** Appends the `more` and `count` fields of a RangeResponse, and returns the contents of the writer. */
-export function rangeTrailer(writer: AnswerWriter, count: number, hasMore: boolean): Uint8Array {
+export function rangeTrailer(writer: ResponseWriter, count: number, hasMore: boolean): Uint8Array {
   writer.bool(MORE, hasMore);
   writer.counter(COUNT, count);
   return writer.finish();

@@ -247,8 +247,8 @@ test("txn operations see those before them; headers carry the revision seen or m
   const outcome = h.apply({
     txn: { success: [range("a"), del("none"), put("a", "x"), range("a"), del("none"), del("old")] },
   });
-  const response = etcdserverpb.decodeTxnResponse(outcome.answer!.body);
-  assert.equal(outcome.answer!.revision, 3);
+  const response = etcdserverpb.decodeTxnResponse(outcome.response!.body);
+  assert.equal(outcome.response!.revision, 3);
   const revisions = response.responses.map(
     (r) => (r.responseRange ?? r.responsePut ?? r.responseDeleteRange)!.header!.revision,
   );
@@ -308,7 +308,7 @@ test("txn whose deletes hit nothing leaves the revision", () => {
   const h = new StoreHarness();
   h.put("a", "1");
   const outcome = h.apply({ txn: { success: [del("x", "z")] } });
-  assert.equal(outcome.answer!.revision, 2);
+  assert.equal(outcome.response!.revision, 2);
   assert.equal(h.store.revision, 2);
 });
 
@@ -392,9 +392,9 @@ test("txn returns previous values of puts and deletes", () => {
 
 test("txn without operations succeeds and reads nothing", () => {
   const h = new StoreHarness();
-  const answer = h.store.txnReadOnly(decodedTxn({}));
-  assert.equal(answer.revision, 1);
-  assert.deepEqual(etcdserverpb.decodeTxnResponse(answer.body), {
+  const response = h.store.txnReadOnly(decodedTxn({}));
+  assert.equal(response.revision, 1);
+  assert.deepEqual(etcdserverpb.decodeTxnResponse(response.body), {
     header: null,
     succeeded: true,
     responses: [],

@@ -173,7 +173,7 @@ test("areKeysIn() is what a look at each key says", () => {
       { begin: "k5", end: "k9" },
     ],
   ].map((spans) => new PermittedRanges(spans));
-  const answers = [0, 0];
+  const responses = [0, 0];
   for (let i = 0; i < 3000; i++) {
     // At times the lease has few keys, or those of one end.
     if (random.below(3) === 0) f.lessor.attach(1n, key());
@@ -181,10 +181,10 @@ test("areKeysIn() is what a look at each key says", () => {
     for (const ranges of users) {
       const expected = f.lessor.keysOf(1n).every((each) => ranges.containsKey(each));
       assert.equal(f.lessor.areKeysIn(1n, ranges), expected, `seed ${seed}, step ${i}`);
-      answers[Number(expected)]!++;
+      responses[Number(expected)]!++;
     }
   }
-  assert.ok(Math.min(...answers) > 500, `no and yes: ${answers}`);
+  assert.ok(Math.min(...responses) > 500, `no and yes: ${responses}`);
   assert.equal(f.lessor.areKeysIn(2n, users[0]!), true, "there is no such lease");
 });
 

@@ -5,9 +5,9 @@ import { EndSpread } from "./spread.ts";
 
 const SEED = 65;
 
-function spread(asked: readonly number[], endsPerSecond: number): number[] {
+function spread(requested: readonly number[], endsPerSecond: number): number[] {
   const ends = new EndSpread(endsPerSecond);
-  return asked.map((second) => ends.take(second));
+  return requested.map((second) => ends.take(second));
 }
 
 function counts(ends: readonly number[]): Map<number, number> {
@@ -42,10 +42,10 @@ test(`no end comes earlier or later than it must, no second takes too many (seed
   const random = new SeededRandom(SEED);
   for (let round = 0; round < 200; round++) {
     const perSecond = 1 + random.below(5);
-    const asked = Array.from({ length: random.below(60) }, () => 1 + random.below(20));
+    const requested = Array.from({ length: random.below(60) }, () => 1 + random.below(20));
     const taken = new Map<number, number>();
-    spread(asked, perSecond).forEach((end, i) => {
-      let expected = asked[i]!;
+    spread(requested, perSecond).forEach((end, i) => {
+      let expected = requested[i]!;
       while ((taken.get(expected) ?? 0) === perSecond) expected++;
       taken.set(expected, (taken.get(expected) ?? 0) + 1);
       assert.equal(end, expected, `round ${round}, end ${i}`);

@@ -30,10 +30,10 @@ export class EndSpread {
    * Reserves one expiry in the first second at or after `asked` that has capacity, and returns that
    * second.
    */
-  take(asked: number): number {
-    const place = this.#placeFrom(asked & MASK);
+  take(requested: number): number {
+    const place = this.#placeFrom(requested & MASK);
     if (++this.#taken[place]! === this.#endsPerSecond) this.#skips[place] = 1;
-    return asked + ((place - asked) & MASK);
+    return requested + ((place - requested) & MASK);
   }
 
   #placeFrom(first: number): number {

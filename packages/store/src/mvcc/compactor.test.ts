@@ -109,7 +109,7 @@ test("compact() moves the limit of reads at once, before anything is deleted", (
   const h = new StoreHarness();
   for (let i = 0; i < 4; i++) h.put("k", `${i}`);
   const outcome = h.apply({ compaction: { revision: 4 } });
-  assert.equal(outcome.answer!.revision, 5);
+  assert.equal(outcome.response!.revision, 5);
   assert.deepEqual(outcome.compaction, { revision: 4, isPhysical: false });
   assert.throws(() => h.range("k", { revision: 3 }), failsWith("Compacted"));
   assert.deepEqual(stored(h), ["2.0", "3.0", "4.0", "5.0"]);

@@ -13,8 +13,8 @@ function contents(h: StoreHarness): string[] {
   const from = Math.max(1, h.store.compactRevision);
   const step = Math.max(1, Math.floor((h.store.revision - from) / 6));
   for (let revision = from; revision <= h.store.revision; revision += step) {
-    const answer = h.range("\0", { rangeEnd: "\0", revision });
-    for (const kv of answer.kvs) {
+    const response = h.range("\0", { rangeEnd: "\0", revision });
+    for (const kv of response.kvs) {
       const { key, createRevision, modRevision, version, lease } = kv;
       lines.push(
         [revision, bytesToLatin1(key), createRevision, modRevision, version, lease].join(),

@@ -56,7 +56,7 @@ export const STREAM_CHUNK_BYTES = 128 * 1024;
  * A response buffer above this size is handed over as is instead of being copied to an exact-size
  * array.
  */
-export const ANSWER_COPY_BYTES = 64 * 1024;
+export const RESPONSE_COPY_BYTES = 64 * 1024;
 
 /** A page of the index checkpoint is closed once it has this many bytes. */
 export const CHECKPOINT_PAGE_BYTES = 64 * 1024;

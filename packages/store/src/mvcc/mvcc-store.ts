@@ -22,12 +22,12 @@ import { RequestError } from "@kvorum/proto";
 import type { Backend } from "../backend-port.ts";
 import { DEFAULT_READ_SIZES, type ReadSizes } from "../read-limits.ts";
 import type { HistoryEvent, HistoryReader, LeaseAttachments, RevisionSink } from "../seams.ts";
-import { AnswerWriter } from "./answer-writer.ts";
 import { ByteSlab } from "./byte-slab.ts";
 import { EventBuffer } from "./event-buffer.ts";
 import { HistoryRecord } from "./history-record.ts";
 import { KeyIndex } from "./key-index.ts";
 import { RecordFields, RecordReader, writeRecord } from "./record.ts";
+import { ResponseWriter } from "./response-writer.ts";
 import { encodeRevisionKey } from "./revision-key.ts";
 
 /** The fields of a put, pointing into the original request bytes. Reused by its owner. */
@@ -94,7 +94,7 @@ export class MvccStore implements HistoryReader {
    * Shared writer for response bodies. The code building a response owns it until it calls
    * `finish`.
    */
-  readonly writer: AnswerWriter = new AnswerWriter(this.slab);
+  readonly writer: ResponseWriter = new ResponseWriter(this.slab);
   /** Set once by the store; null while it restores. */
   sink: RevisionSink | null = null;
   #revision = 1;

@@ -2,7 +2,7 @@
 
 import { utf8ToBytes } from "@kvorum/base";
 import { type authpb, etcdserverpb, type Init } from "@kvorum/proto";
-import type { ApplyOutcome } from "../answer.ts";
+import type { ApplyOutcome } from "../response.ts";
 import type { StoreOptions } from "../store.ts";
 import { bytes, StoreHarness } from "./store-harness.ts";
 
@@ -41,7 +41,7 @@ export class AuthHarness extends StoreHarness {
   do(request: RaftRequest): Uint8Array {
     const outcome = this.applyAs("root", request);
     if (outcome.error !== null) throw outcome.error;
-    return outcome.answer!.body;
+    return outcome.response!.body;
   }
 
   addUser(name: string, roles: readonly string[] = []): void {

@@ -5,11 +5,11 @@
 
 import { bytesToLatin1, crc32c, latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb, type Init, type mvccpb, raftpb } from "@kvorum/proto";
-import type { ApplyOutcome } from "../answer.ts";
 import type { Backend } from "../backend-port.ts";
 import { finishSteps as finish } from "../finish-steps.ts";
 import { checkRange } from "../kv/range-plan.ts";
 import { checkTxn } from "../kv/txn-check.ts";
+import type { ApplyOutcome } from "../response.ts";
 import { Store, type StoreOptions } from "../store.ts";
 import { MemoryBackend } from "./memory-backend.ts";
 
@@ -78,7 +78,7 @@ export class StoreHarness {
   #body(request: RaftRequest): Uint8Array {
     const outcome = this.apply(request);
     if (outcome.error !== null) throw outcome.error;
-    return outcome.answer!.body;
+    return outcome.response!.body;
   }
 
   put(

@@ -79,17 +79,17 @@ test("fragmentEvents() leaves whole what is below the threshold and what has one
 test("fragmentEvents() packs greedily below the threshold, with room for the fragment flag", () => {
   const roomForTwo = HEADER_BYTES + 2 + 2 * event.length + 1;
   assert.deepEqual(
-    fragments(5, roomForTwo)!.map((piece) => piece.length / event.length),
+    fragments(5, roomForTwo)!.map((chunk) => chunk.length / event.length),
     [2, 2, 1],
   );
   assert.deepEqual(
-    fragments(5, roomForTwo - 1)!.map((piece) => piece.length / event.length),
+    fragments(5, roomForTwo - 1)!.map((chunk) => chunk.length / event.length),
     [1, 1, 1, 1, 1],
   );
 });
 
 test("fragmentEvents() gives an event that is too large a piece of its own and loses none", () => {
-  const pieces = fragments(4, 10)!;
-  assert.equal(pieces.length, 4);
-  assert.deepEqual(concatBytes(pieces), concatBytes([event, event, event, event]));
+  const chunks = fragments(4, 10)!;
+  assert.equal(chunks.length, 4);
+  assert.deepEqual(concatBytes(chunks), concatBytes([event, event, event, event]));
 });

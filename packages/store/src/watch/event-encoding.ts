@@ -105,7 +105,7 @@ export function fragmentEvents(options: {
   const { events, overheadBytes, thresholdBytes } = options;
   if (overheadBytes + events.length < thresholdBytes || options.eventsCount < 2) return null;
   const roomBytes = thresholdBytes - overheadBytes - FRAGMENT_FLAG_BYTES;
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   const reader = new Reader(events);
   let start = 0;
   while (reader.position < events.length) {
@@ -113,10 +113,10 @@ export function fragmentEvents(options: {
     assert(reader.tag() === EVENTS_FIELD, "events of a batch hold another field");
     reader.skip(EVENTS_FIELD);
     if (offset > start && reader.position - start >= roomBytes) {
-      pieces.push(events.subarray(start, offset));
+      chunks.push(events.subarray(start, offset));
       start = offset;
     }
   }
-  pieces.push(events.subarray(start));
-  return pieces;
+  chunks.push(events.subarray(start));
+  return chunks;
 }

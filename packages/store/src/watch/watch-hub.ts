@@ -185,8 +185,8 @@ export class WatchHub implements RevisionSink {
    * rejects fails an assertion here.
    */
   watch(options: WatchOptions): Watcher {
-    const refusal = watchRefusal(options);
-    assert(refusal === null, `watch that had to be refused: ${refusal}`);
+    const rejection = watchRefusal(options);
+    assert(rejection === null, `watch that had to be refused: ${rejection}`);
     const { begin, end } = watchedKeys(options.key, options.rangeEnd);
     const flags =
       (options.noPut ? ViewFlag.noPut : 0) |

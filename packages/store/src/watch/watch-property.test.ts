@@ -257,10 +257,10 @@ function assertEvent(
 
 test(`watchers see the model's events whatever happens (seeds 1 to ${SEEDS})`, () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
-    const world = new World(seed);
+    const environment = new World(seed);
     try {
-      for (let i = 0; i < STEPS; i++) world.step();
-      world.finish();
+      for (let i = 0; i < STEPS; i++) environment.step();
+      environment.finish();
     } catch (error) {
       throw new Error(`seed ${seed}`, { cause: error });
     }

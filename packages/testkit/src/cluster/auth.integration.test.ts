@@ -203,12 +203,12 @@ async function invoke<T>(
 
 async function login(member: ClusterMember, name: string, password: string): Promise<string> {
   const request = { name, password };
-  const answer = await invoke<etcdserverpb.AuthenticateResponse>(
+  const response = await invoke<etcdserverpb.AuthenticateResponse>(
     member,
     "Auth/Authenticate",
     request,
   );
-  return answer.token;
+  return response.token;
 }
 
 /** The text of the refusal, "" for success. */

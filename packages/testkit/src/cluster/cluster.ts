@@ -43,7 +43,7 @@ const CLIENT_PORT = 2379;
 const PEER_PORT = 2380;
 const POLL_MS = 30;
 /** Refusals that pass by themselves. */
-const PASSING_REFUSAL =
+const TRANSIENT_REJECTION =
   /unhealthy cluster|not enough started members|no leader|leader changed|timed out|is not ready|in sync with leader|connection|no reply/;
 const LOG_TAIL_CHARACTERS = 3500;
 
@@ -114,12 +114,12 @@ export class Cluster {
    * anyone knows; null when there is none at the moment.
    */
   async findLeader(): Promise<ClusterMember | null> {
-    const answers = await Promise.allSettled(this.up.map((member) => member.status(1000)));
+    const responses = await Promise.allSettled(this.up.map((member) => member.status(1000)));
     const votes = new Map<bigint, number>();
     let term = 0;
-    for (const answer of answers) {
-      if (answer.status === "rejected") continue;
-      const status = answer.value;
+    for (const response of responses) {
+      if (response.status === "rejected") continue;
+      const status = response.value;
       if (status.raftTerm < term) continue;
       if (status.raftTerm > term) votes.clear();
       term = status.raftTerm;
@@ -316,7 +316,7 @@ export class Cluster {
         if (attempt > 0 && /member not found/.test(text) && method === "Cluster/MemberRemove") {
           return {} as T;
         }
-        if (!PASSING_REFUSAL.test(text) || performance.now() > deadlineMs) {
+        if (!TRANSIENT_REJECTION.test(text) || performance.now() > deadlineMs) {
           throw new Error(`${method} through ${member.label}: ${text}`, { cause: error });
         }
         await pause(200);
@@ -329,7 +329,7 @@ export class Cluster {
       const client = await member.control();
       await client.invoke(method, request, { timeoutMs: 10_000 });
     } catch (error) {
-      if (!PASSING_REFUSAL.test(messageOf(error)) && !/not leader/.test(messageOf(error))) {
+      if (!TRANSIENT_REJECTION.test(messageOf(error)) && !/not leader/.test(messageOf(error))) {
         throw error;
       }
     }

@@ -16,7 +16,7 @@ const LEASE_TOLERANCE_MS = 5;
  * history/main.js judges again.
  * @throws Error that lists the violations
  */
-export function judgeHistory(
+export function evaluateHistory(
   history: History,
   options: { readonly deliveredThrough: number },
 ): CheckReport["figures"] {

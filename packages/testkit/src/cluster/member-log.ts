@@ -68,16 +68,16 @@ export class MemberLog {
   }
 
   #take(response: etcdserverpb.WatchResponse): void {
-    const piece = this.#pieces.at(-1)!;
+    const chunk = this.#pieces.at(-1)!;
     let current: mvccpb.Event[] | null = null;
     for (const event of response.events) {
       const revision = event.kv?.modRevision ?? 0;
       // Twice or too late: the checker of watches has the response and judges it.
-      if (revision < piece.to || (revision === piece.to && current === null)) continue;
-      if (current === null || revision !== piece.to) {
+      if (revision < chunk.to || (revision === chunk.to && current === null)) continue;
+      if (current === null || revision !== chunk.to) {
         current = [];
-        piece.revisions.push({ revision, events: current });
-        piece.to = revision;
+        chunk.revisions.push({ revision, events: current });
+        chunk.to = revision;
       }
       current.push(event);
     }

@@ -42,7 +42,7 @@ const REST_MS = 40;
 /** So that one history stays small enough to be judged at once. */
 const PAUSES_OF_A_CLUSTER = 8;
 /** Requests that a majority must answer while the others stand still. */
-const ANSWERS_MEANWHILE = 20;
+const CONCURRENT_RESPONSES = 20;
 /** The file by which a store asks to be written again at the next start. */
 const SUSPECT_MARKER = "member/snap/kvorum.mdb.suspect";
 
@@ -115,7 +115,7 @@ async function pauseMembers(
   const isServed = cluster.up.length >= majority;
   await Promise.all([
     ...resumed,
-    ...(isServed ? [load.answered(ANSWERS_MEANWHILE, HANG_LIMIT_MS)] : []),
+    ...(isServed ? [load.answered(CONCURRENT_RESPONSES, HANG_LIMIT_MS)] : []),
   ]);
   const survivors = cluster.up;
   const recoveryMs = await nextCommittedWriteMs(load, { survivors, sinceMs: performance.now() });

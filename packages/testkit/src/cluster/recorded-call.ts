@@ -50,11 +50,11 @@ export async function performCall(call: Call, place: CallPlace): Promise<Operati
   const reply = await place.client.call(method.path, request, { timeoutMs: place.timeoutMs });
   const nowMs = performance.now();
   if (reply.status === 0 && reply.body !== null) {
-    const answer = method.response.decode(reply.body) as object;
+    const response = method.response.decode(reply.body) as object;
     if (!place.member.command.isKvorum && isKeysOnly(call)) {
-      leaveOutLeases(answer as etcdserverpb.RangeResponse);
+      leaveOutLeases(response as etcdserverpb.RangeResponse);
     }
-    place.recorder.doneAny(operation, answer, nowMs);
+    place.recorder.doneAny(operation, response, nowMs);
   } else place.recorder.failed(operation, reply, nowMs);
   return operation;
 }
@@ -67,8 +67,8 @@ function isKeysOnly(call: Call): boolean {
 }
 
 /** etcd 3.4 keeps the lease in answers of keys only, the 3.7 of the checkers' model leaves it out. */
-function leaveOutLeases(answer: etcdserverpb.RangeResponse): void {
-  for (const kv of answer.kvs) kv.lease = 0n;
+function leaveOutLeases(response: etcdserverpb.RangeResponse): void {
+  for (const kv of response.kvs) kv.lease = 0n;
 }
 
 /** One message each way on a stream of its own. */
@@ -87,8 +87,8 @@ function keepAliveOnce(
     };
     const stream = place.client.stream(place.method.path, {
       onMessage: (message) => {
-        const answer = etcdserverpb.decodeLeaseKeepAliveResponse(message);
-        finish((nowMs) => place.recorder.doneAny(operation, answer, nowMs));
+        const response = etcdserverpb.decodeLeaseKeepAliveResponse(message);
+        finish((nowMs) => place.recorder.doneAny(operation, response, nowMs));
         stream.cancel();
       },
       onEnd: (status, message) => {

@@ -9,7 +9,7 @@ import type { WorkloadProfile } from "../history/workload.ts";
 import { HANG_LIMIT_MS, stretched } from "../process/time-limits.ts";
 import { type Agreement, type Cluster, messageOf } from "./cluster.ts";
 import { ClusterLoad } from "./cluster-load.ts";
-import { judgeHistory } from "./history-verdict.ts";
+import { evaluateHistory } from "./history-verdict.ts";
 
 export interface RecordedRunOptions {
   readonly seed: number;
@@ -48,7 +48,7 @@ const defaultProfiles: readonly WorkloadProfile[] = [
  * Fewer answered requests than this, and the faults met no load: the run is void. A number and not a
  * rate, which says as much of the machine as of the load.
  */
-const MIN_ANSWERED_REQUESTS = 200;
+const MIN_COMPLETED_REQUESTS = 200;
 
 /**
  * Runs the body with the load on all present members, then ends the load and judges.
@@ -85,9 +85,9 @@ export async function runRecorded(
   const elapsedMs = performance.now() - startedAtMs;
   for (const member of cluster.up) recorder.hash({ member: member.name, ...agreement });
   const history = recorder.finish(performance.now());
-  const figures = judgeHistory(history, { deliveredThrough: agreement.revision });
+  const figures = evaluateHistory(history, { deliveredThrough: agreement.revision });
   const operations = history.operations.length;
-  if (load.counts.done < MIN_ANSWERED_REQUESTS) {
+  if (load.counts.done < MIN_COMPLETED_REQUESTS) {
     throw new Error(`only ${load.counts.done} requests were answered: the run is void`);
   }
   let watchReceipts = 0;

@@ -23,7 +23,7 @@ function rangeText(step: Step, response: Init<etcdserverpb.RangeResponse>, ids =
 }
 
 test("StepGenerator gives the same steps for the same seed and world", () => {
-  const world: World = {
+  const environment: World = {
     revision: 40,
     compactRevision: 7,
     leases: [1n, -1n],
@@ -32,7 +32,7 @@ test("StepGenerator gives the same steps for the same seed and world", () => {
   };
   const list = (seed: number): string[] => {
     const generator = new StepGenerator({ seed, watchStreams: 2 });
-    return Array.from({ length: 3000 }, () => describeStep(generator.next(world)));
+    return Array.from({ length: 3000 }, () => describeStep(generator.next(environment)));
   };
   const first = list(9);
   assert.deepEqual(first, list(9));

@@ -56,12 +56,12 @@ export function visitRanges(
 ): void {
   const ops = response.succeeded ? request.success : request.failure;
   for (const [i, op] of ops.entries()) {
-    const answer = response.responses[i];
-    if (answer === undefined) return;
-    if (op.requestRange !== null && answer.responseRange !== null) {
-      visit(op.requestRange, answer.responseRange);
-    } else if (op.requestTxn !== null && answer.responseTxn !== null) {
-      visitRanges(op.requestTxn, answer.responseTxn, visit);
+    const reply = response.responses[i];
+    if (reply === undefined) return;
+    if (op.requestRange !== null && reply.responseRange !== null) {
+      visit(op.requestRange, reply.responseRange);
+    } else if (op.requestTxn !== null && reply.responseTxn !== null) {
+      visitRanges(op.requestTxn, reply.responseTxn, visit);
     }
   }
 }

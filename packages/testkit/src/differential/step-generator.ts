@@ -70,24 +70,25 @@ export class StepGenerator {
     this.#keys = makeKeys(this.#random);
   }
 
-  next(world: World): Step {
+  next(environment: World): Step {
     const queued = this.#queued.shift();
     if (queued !== undefined) return queued;
     const roll = this.#random.below(1000);
-    if (roll < 300) return call("KV/Put", etcdserverpb.encodePutRequest(this.#put(world)));
-    if (roll < 540) return call("KV/Range", etcdserverpb.encodeRangeRequest(this.#range(world)));
+    if (roll < 300) return call("KV/Put", etcdserverpb.encodePutRequest(this.#put(environment)));
+    if (roll < 540)
+      return call("KV/Range", etcdserverpb.encodeRangeRequest(this.#range(environment)));
     if (roll < 620) {
       return call("KV/DeleteRange", etcdserverpb.encodeDeleteRangeRequest(this.#deleteRange()));
     }
-    if (roll < 850) return call("KV/Txn", etcdserverpb.encodeTxnRequest(this.#txn(world)));
-    if (roll < 860) return this.#compaction(world);
-    if (roll < 925) return this.#lease(world);
-    if (roll < 935) return this.#maintenance(world);
+    if (roll < 850) return call("KV/Txn", etcdserverpb.encodeTxnRequest(this.#txn(environment)));
+    if (roll < 860) return this.#compaction(environment);
+    if (roll < 925) return this.#lease(environment);
+    if (roll < 935) return this.#maintenance(environment);
     if (roll < 950) return this.#odd();
     if (this.#watchStreams === 0) {
-      return call("KV/Range", etcdserverpb.encodeRangeRequest(this.#range(world)));
+      return call("KV/Range", etcdserverpb.encodeRangeRequest(this.#range(environment)));
     }
-    return this.#watch(world);
+    return this.#watch(environment);
   }
 
   // --- keys, values, revisions ---
@@ -135,36 +136,36 @@ export class StepGenerator {
   }
 
   /** A revision around those that are readable; 0 is "now". */
-  #revision(world: World): number {
+  #revision(environment: World): number {
     const random = this.#random;
     switch (random.below(12)) {
       case 0:
-        return world.revision + 1 + random.below(3);
+        return environment.revision + 1 + random.below(3);
       case 1:
-        return Math.max(0, world.compactRevision) + random.below(3) - 1;
+        return Math.max(0, environment.compactRevision) + random.below(3) - 1;
       case 2:
         return -1 - random.below(3);
       case 3:
-        return random.below(world.revision + 1);
+        return random.below(environment.revision + 1);
       case 4:
       case 5:
       case 6:
-        return Math.max(0, world.revision - random.below(30));
+        return Math.max(0, environment.revision - random.below(30));
       default:
         return 0;
     }
   }
 
-  #leaseId(world: World): bigint {
-    if (world.leases.length === 0 || this.#random.chance(1, 12)) {
+  #leaseId(environment: World): bigint {
+    if (environment.leases.length === 0 || this.#random.chance(1, 12)) {
       return this.#random.pick(UNKNOWN_LEASES);
     }
-    return this.#random.pick(world.leases);
+    return this.#random.pick(environment.leases);
   }
 
   // --- requests ---
 
-  #put(world: World): PutInit {
+  #put(environment: World): PutInit {
     const random = this.#random;
     const ignoreValue = random.chance(1, 12);
     const ignoreLease = random.chance(1, 12);
@@ -172,23 +173,25 @@ export class StepGenerator {
       key: this.#key(),
       value: ignoreValue && !random.chance(1, 8) ? EMPTY_BYTES : this.#value(),
       lease:
-        random.chance(1, 5) && (!ignoreLease || random.chance(1, 8)) ? this.#leaseId(world) : 0n,
+        random.chance(1, 5) && (!ignoreLease || random.chance(1, 8))
+          ? this.#leaseId(environment)
+          : 0n,
       prevKv: random.chance(1, 3),
       ignoreValue,
       ignoreLease,
     };
   }
 
-  #range(world: World, isTxn = false): RangeInit {
+  #range(environment: World, isTxn = false): RangeInit {
     const random = this.#random;
     const sorted = random.chance(1, 3);
     const filtered = random.chance(1, 6);
     const nearRevision = (): number =>
-      random.chance(1, 2) ? 0 : Math.max(0, world.revision - random.below(40));
+      random.chance(1, 2) ? 0 : Math.max(0, environment.revision - random.below(40));
     return {
       ...this.#interval(),
       limit: random.chance(1, 3) ? random.below(6) - 1 : 0,
-      revision: this.#revision(world),
+      revision: this.#revision(environment),
       sortOrder: sorted ? random.below(3) : 0,
       sortTarget: sorted ? random.below(5) : 0,
       ...(!isTxn && random.chance(1, 60) ? { sortOrder: random.pick([3, 99, -1]) } : {}),
@@ -217,7 +220,7 @@ export class StepGenerator {
     return { key, rangeEnd: wide ? EMPTY_BYTES : rangeEnd, prevKv: random.chance(1, 2) };
   }
 
-  #txn(world: World): TxnInit {
+  #txn(environment: World): TxnInit {
     const random = this.#random;
     switch (random.below(60)) {
       case 0:
@@ -229,27 +232,27 @@ export class StepGenerator {
       }
       case 2:
         return {
-          compare: Array.from({ length: 127 + random.below(4) }, () => this.#compare(world)),
+          compare: Array.from({ length: 127 + random.below(4) }, () => this.#compare(environment)),
         };
       default:
-        return this.#txnOf(world, { depth: 0, isReadOnly: random.chance(1, 5) });
+        return this.#txnOf(environment, { depth: 0, isReadOnly: random.chance(1, 5) });
     }
   }
 
-  #txnOf(world: World, shape: { depth: number; isReadOnly: boolean }): TxnInit {
+  #txnOf(environment: World, shape: { depth: number; isReadOnly: boolean }): TxnInit {
     const random = this.#random;
     const ops = (): OpInit[] =>
-      Array.from({ length: random.below(4) }, () => this.#op(world, shape));
+      Array.from({ length: random.below(4) }, () => this.#op(environment, shape));
     return {
-      compare: Array.from({ length: random.below(3) }, () => this.#compare(world)),
+      compare: Array.from({ length: random.below(3) }, () => this.#compare(environment)),
       success: ops(),
       failure: ops(),
     };
   }
 
-  #op(world: World, shape: { depth: number; isReadOnly: boolean }): OpInit {
+  #op(environment: World, shape: { depth: number; isReadOnly: boolean }): OpInit {
     const random = this.#random;
-    if (shape.isReadOnly) return { requestRange: this.#range(world, true) };
+    if (shape.isReadOnly) return { requestRange: this.#range(environment, true) };
     switch (random.below(20)) {
       case 0:
         return {};
@@ -257,9 +260,9 @@ export class StepGenerator {
       case 2:
       case 3:
         if (shape.depth < 3) {
-          return { requestTxn: this.#txnOf(world, { ...shape, depth: shape.depth + 1 }) };
+          return { requestTxn: this.#txnOf(environment, { ...shape, depth: shape.depth + 1 }) };
         }
-        return { requestPut: this.#put(world) };
+        return { requestPut: this.#put(environment) };
       case 4:
       case 5:
       case 6:
@@ -271,12 +274,12 @@ export class StepGenerator {
         // A revision in a writing transaction fails all of it: rarely.
         return {
           requestRange: {
-            ...this.#range(world, true),
+            ...this.#range(environment, true),
             ...(random.chance(1, 6) ? {} : { revision: 0 }),
           },
         };
       default:
-        return { requestPut: this.#put(world) };
+        return { requestPut: this.#put(environment) };
     }
   }
 
@@ -287,18 +290,18 @@ export class StepGenerator {
     }));
   }
 
-  #compare(world: World): CompareInit {
+  #compare(environment: World): CompareInit {
     const random = this.#random;
     const target = random.below(5);
     // Now and then the operand does not fit the target, or is absent.
     const operand = random.chance(1, 10) ? random.below(6) : target;
-    const near = BigInt(Math.max(0, world.revision - random.below(20)));
+    const near = BigInt(Math.max(0, environment.revision - random.below(20)));
     const operands: CompareInit[] = [
       { version: BigInt(random.below(4)) },
       { createRevision: random.chance(1, 3) ? 0n : near },
       { modRevision: random.chance(1, 3) ? 0n : near },
       { value: this.#value() },
-      { lease: random.chance(1, 2) ? 0n : this.#leaseId(world) },
+      { lease: random.chance(1, 2) ? 0n : this.#leaseId(environment) },
       {},
     ];
     const { key, rangeEnd } = this.#interval();
@@ -311,18 +314,24 @@ export class StepGenerator {
     };
   }
 
-  #compaction(world: World): Step {
+  #compaction(environment: World): Step {
     const random = this.#random;
     const revision = random.chance(1, 2)
-      ? Math.max(0, world.revision - random.below(200))
-      : random.pick([world.revision + 1, world.compactRevision, 0, -1, world.revision - 20]);
+      ? Math.max(0, environment.revision - random.below(200))
+      : random.pick([
+          environment.revision + 1,
+          environment.compactRevision,
+          0,
+          -1,
+          environment.revision - 20,
+        ]);
     const request = { revision, physical: random.chance(1, 2) };
     return call("KV/Compact", etcdserverpb.encodeCompactionRequest(request));
   }
 
-  #lease(world: World): Step {
+  #lease(environment: World): Step {
     const random = this.#random;
-    const free = LEASE_IDS.filter((id) => !world.leases.includes(id));
+    const free = LEASE_IDS.filter((id) => !environment.leases.includes(id));
     const roll = random.below(20);
     if (roll < 8) {
       const ID =
@@ -338,7 +347,7 @@ export class StepGenerator {
       }
       return call("Lease/LeaseGrant", etcdserverpb.encodeLeaseGrantRequest({ TTL, ID }));
     }
-    const ID = this.#leaseId(world);
+    const ID = this.#leaseId(environment);
     if (roll < 11) return call("Lease/LeaseRevoke", etcdserverpb.encodeLeaseRevokeRequest({ ID }));
     if (roll < 14) {
       return { kind: "keep-alive", request: etcdserverpb.encodeLeaseKeepAliveRequest({ ID }) };
@@ -350,15 +359,15 @@ export class StepGenerator {
     return call("Lease/LeaseLeases", etcdserverpb.encodeLeaseLeasesRequest({}));
   }
 
-  #maintenance(world: World): Step {
+  #maintenance(environment: World): Step {
     const random = this.#random;
     if (random.chance(1, 4)) {
       return call("Maintenance/Alarm", etcdserverpb.encodeAlarmRequest({}));
     }
     // 3.4 keeps no hashes of compactions and refuses the compaction revision itself. Negative
     // revisions are left out: etcd's answer to them, the hash of nothing, helps nobody.
-    const wanted = random.chance(1, 2) ? 0 : this.#revision(world);
-    const revision = wanted <= world.compactRevision ? 0 : Math.max(0, wanted);
+    const wanted = random.chance(1, 2) ? 0 : this.#revision(environment);
+    const revision = wanted <= environment.compactRevision ? 0 : Math.max(0, wanted);
     return call("Maintenance/HashKV", etcdserverpb.encodeHashKVRequest({ revision }));
   }
 
@@ -415,10 +424,10 @@ export class StepGenerator {
     }
   }
 
-  #watch(world: World): Step {
+  #watch(environment: World): Step {
     const random = this.#random;
     const stream = random.below(this.#watchStreams);
-    const ids = world.watchIds(stream);
+    const ids = environment.watchIds(stream);
     const send = (request: Init<etcdserverpb.WatchRequest>): Step => ({
       kind: "watch",
       stream,
@@ -428,13 +437,14 @@ export class StepGenerator {
       return send({ cancelRequest: { watchId: random.pick(ids) } });
     }
     if (random.chance(1, 20)) return send({ cancelRequest: { watchId: 777n } });
-    if (random.chance(1, 6) && world.canAskProgress(stream)) return send({ progressRequest: {} });
+    if (random.chance(1, 6) && environment.canAskProgress(stream))
+      return send({ progressRequest: {} });
     if (random.chance(1, 30)) return send({});
     const startRevision = random.chance(1, 2)
       ? 0
       : random.chance(1, 10)
-        ? world.revision + 1 + random.below(20)
-        : this.#revision(world);
+        ? environment.revision + 1 + random.below(20)
+        : this.#revision(environment);
     return send({
       createRequest: {
         ...this.#interval(),

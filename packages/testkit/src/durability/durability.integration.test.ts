@@ -12,7 +12,7 @@ import { serverUnderTest } from "../process/server-command.ts";
 import { TemporaryDirectory } from "../process/temporary-directory.ts";
 import { runCrashCycles } from "./crash-cycles.ts";
 import { DurabilityError } from "./ledger.ts";
-import { runWalDamage } from "./wal-damage.ts";
+import { runWalDamage } from "./wal-corruption.ts";
 
 const server = serverUnderTest();
 const skip = typeof server === "string" ? server : false;

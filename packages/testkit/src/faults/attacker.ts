@@ -179,12 +179,12 @@ export class Attacker {
     this.send(frame(FrameType.PING, 0, 0, ping));
     const goaway = (): Frame | undefined =>
       this.frames.find(({ type }) => type === FrameType.GOAWAY);
-    const isAnswered = (): boolean =>
+    const hasResponded = (): boolean =>
       this.frames.some(
         ({ type, flags, payload }) =>
           type === FrameType.PING && flags === Flag.ACK && payload.equals(ping),
       );
-    const inTime = await this.until(() => goaway() !== undefined || isAnswered(), limitMs);
+    const inTime = await this.until(() => goaway() !== undefined || hasResponded(), limitMs);
     const last = goaway();
     if (last !== undefined) return `goaway:${last.payload.readUInt32BE(4)}`;
     if (!inTime) return this.#isClosed ? "closed" : "silent";

@@ -223,7 +223,7 @@ function ttlIs(ttl: number): (response: { TTL: number }) => void {
 }
 
 const compare = (more: AnyMessage): AnyMessage => ({ key: "a", ...more });
-const refusals: readonly Row[] = [
+const rejections: readonly Row[] = [
   { method: "KV/Put", request: {}, error: "EmptyKey" },
   { method: "KV/Put", request: { value: "v" }, error: "EmptyKey" },
   {
@@ -329,7 +329,7 @@ test("each field at its corners: the table's error, and no revision is used", {
 
   const wrong: string[] = [];
   let calls = 0;
-  for (const row of [...readings, ...refusals]) {
+  for (const row of [...readings, ...rejections]) {
     for (const fault of await askBoth(row)) wrong.push(`${describe(row)}: ${fault}`);
     calls++;
   }
@@ -517,7 +517,7 @@ test("keep-alives of odd leases are answered in order, and the stream lives on",
   skip,
 }, async () => {
   const ids = [0n, -1n, MAX, MIN, 12_345n];
-  const answers = await new Promise<etcdserverpb.LeaseKeepAliveResponse[]>((resolve, reject) => {
+  const responses = await new Promise<etcdserverpb.LeaseKeepAliveResponse[]>((resolve, reject) => {
     const got: etcdserverpb.LeaseKeepAliveResponse[] = [];
     const stream = client.stream("/etcdserverpb.Lease/LeaseKeepAlive", {
       onMessage: (message) => got.push(etcdserverpb.decodeLeaseKeepAliveResponse(message)),
@@ -529,7 +529,7 @@ test("keep-alives of odd leases are answered in order, and the stream lives on",
     stream.halfClose();
   });
   assert.deepEqual(
-    answers.map(({ ID, TTL }) => [ID, TTL]),
+    responses.map(({ ID, TTL }) => [ID, TTL]),
     ids.map((ID) => [ID, 0]),
   );
 });

@@ -14,7 +14,7 @@ import { MemberProcess } from "../process/member-process.ts";
 import { kvorumServer } from "../process/server-command.ts";
 import { HANG_LIMIT_MS } from "../process/time-limits.ts";
 import { etcdMethod, RawClient } from "../raw/client.ts";
-import { endOf, fatalLine } from "./process-end.ts";
+import { endOf, fatalLine } from "./process-exit.ts";
 
 const command = kvorumServer();
 const skip = command === null ? "packages/etcd is not built" : false;

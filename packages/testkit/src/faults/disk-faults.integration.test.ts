@@ -16,7 +16,7 @@ import { skipWithout } from "../process/programs.ts";
 import { kvorumServer } from "../process/server-command.ts";
 import { stretched } from "../process/time-limits.ts";
 import { RawClient } from "../raw/client.ts";
-import { endOf, fatalLine } from "./process-end.ts";
+import { endOf, fatalLine } from "./process-exit.ts";
 import { RecordedLoad } from "./recorded-load.ts";
 import { type FaultPlan, StartFaults, SystemCallFaults } from "./system-call-faults.ts";
 

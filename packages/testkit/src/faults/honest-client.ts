@@ -15,7 +15,7 @@ const PAUSE_MS = 15;
  * An honest request may wait this long while others misbehave. docs/spec/reliability.md 9, is
  * stricter.
  */
-const ANSWER_LIMIT_MS = 5_000;
+const RESPONSE_LIMIT_MS = 5_000;
 const PREFIX = "honest/";
 
 export class HonestClient {
@@ -97,7 +97,7 @@ export class HonestClient {
   async #round(): Promise<void> {
     const key = `${PREFIX}${this.#rounds % KEYS}`;
     const value = `round ${this.#rounds}`;
-    const options = { timeoutMs: stretched(ANSWER_LIMIT_MS) };
+    const options = { timeoutMs: stretched(RESPONSE_LIMIT_MS) };
     const put = await this.#client.invoke<etcdserverpb.PutResponse>(
       "KV/Put",
       { key: latin1ToBytes(key), value: latin1ToBytes(value) },
@@ -123,8 +123,8 @@ export class HonestClient {
 
   async #takeEvent(revision: number): Promise<string> {
     const timer = setTimeout(
-      () => this.#fail(`no event for revision ${revision} in ${ANSWER_LIMIT_MS} ms`),
-      stretched(ANSWER_LIMIT_MS),
+      () => this.#fail(`no event for revision ${revision} in ${RESPONSE_LIMIT_MS} ms`),
+      stretched(RESPONSE_LIMIT_MS),
     );
     while (!this.#events.has(revision)) {
       if (this.#failure !== null) throw this.#failure;

@@ -18,7 +18,7 @@ import { skipWithout } from "../process/programs.ts";
 import { kvorumServer } from "../process/server-command.ts";
 import { HANG_LIMIT_MS } from "../process/time-limits.ts";
 import { etcdMethod, RawClient } from "../raw/client.ts";
-import { endOf, fatalLine } from "./process-end.ts";
+import { endOf, fatalLine } from "./process-exit.ts";
 import { RecordedLoad } from "./recorded-load.ts";
 import { type FaultPlan, SystemCallFaults } from "./system-call-faults.ts";
 

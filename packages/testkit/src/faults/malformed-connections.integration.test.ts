@@ -110,12 +110,12 @@ test("HTTP/1 garbage is refused, and each connection ends", { skip }, async () =
       /^HTTP\/1\.1 4\d\d /,
     ],
   ];
-  for (const [name, request, answer] of cases) {
+  for (const [name, request, response] of cases) {
     using attacker = await Attacker.connect(target.clientPort);
     attacker.send(Buffer.from(request, "latin1"));
     const begins = (): string => attacker.received.toString("latin1");
-    const hasAnswer = await attacker.until(() => attacker.received.length > 0, 5_000);
-    assert.match(begins(), answer, `${name}: ${hasAnswer ? begins().slice(0, 60) : "nothing"}`);
+    const hasResponse = await attacker.until(() => attacker.received.length > 0, 5_000);
+    assert.match(begins(), response, `${name}: ${hasResponse ? begins().slice(0, 60) : "nothing"}`);
     attacker.socket.end();
     assert.ok(await attacker.closed(), `${name}: the connection stays open`);
   }

@@ -38,7 +38,8 @@ function request(target: string, body: string, headers = ""): string {
   );
 }
 
-const statusOf = (answer: string): number => Number(/^HTTP\/1\.1 (\d{3}) /.exec(answer)?.[1] ?? 0);
+const statusOf = (response: string): number =>
+  Number(/^HTTP\/1\.1 (\d{3}) /.exec(response)?.[1] ?? 0);
 
 test("odd targets get an answer of the router's", { skip }, async () => {
   const targets: readonly (readonly [target: string, status: number])[] = [
@@ -63,8 +64,10 @@ test("odd targets get an answer of the router's", { skip }, async () => {
   ];
   const wrong: string[] = [];
   for (const [target, status] of targets) {
-    const answer = await exchange(`GET ${target} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`);
-    const got = statusOf(answer);
+    const response = await exchange(
+      `GET ${target} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`,
+    );
+    const got = statusOf(response);
     // A GET of a gateway path is Not Implemented, as it is of any of its methods.
     const allowed = target.startsWith("/v3/kv/%") ? [404, 501] : [status];
     if (!allowed.includes(got)) wrong.push(`${target}: ${got}`);
@@ -96,10 +99,13 @@ test("damaged JSON to every gateway path gets a known status", { skip }, async (
       // Deletions would take the honest client's keys away.
       const body = damagedText(json, random);
       if (/delete/.test(body)) continue;
-      const answer = await exchange(request(path, body));
-      const status = statusOf(answer);
+      const response = await exchange(request(path, body));
+      const status = statusOf(response);
       statuses.set(status, (statuses.get(status) ?? 0) + 1);
-      assert.ok([200, 400, 404, 429].includes(status), `${path} ${body}: ${answer.slice(0, 300)}`);
+      assert.ok(
+        [200, 400, 404, 429].includes(status),
+        `${path} ${body}: ${response.slice(0, 300)}`,
+      );
     }
   }
   t.diagnostic(JSON.stringify(Object.fromEntries(statuses)));
@@ -276,11 +282,11 @@ test("the peer and metrics ports take the same garbage", { skip }, async (t) => 
       "/nowhere",
     ];
     for (const path of paths) {
-      const answer = await exchange(request(path, "\x00\xff".repeat(500)), port);
-      const status = statusOf(answer);
+      const response = await exchange(request(path, "\x00\xff".repeat(500)), port);
+      const status = statusOf(response);
       assert.ok(
         status >= 200 && status <= 501 && status !== 500,
-        `${path}: ${answer.slice(0, 200)}`,
+        `${path}: ${response.slice(0, 200)}`,
       );
     }
     assert.equal(statusOf(await exchange(request("/v3/kv/put", '{"key":"YQ=="}'), port)), 404);

@@ -11,7 +11,7 @@ import { kvorumServer } from "../process/server-command.ts";
 import { RawClient } from "../raw/client.ts";
 import { Attacker } from "./attacker.ts";
 import { HonestClient } from "./honest-client.ts";
-import { endOf, fatalLine } from "./process-end.ts";
+import { endOf, fatalLine } from "./process-exit.ts";
 import { SystemCallFaults } from "./system-call-faults.ts";
 
 const command = kvorumServer();

@@ -18,7 +18,7 @@ import { kvorumServer } from "../process/server-command.ts";
 import { TemporaryDirectory } from "../process/temporary-directory.ts";
 import { HANG_LIMIT_MS, stretched } from "../process/time-limits.ts";
 import { RawClient } from "../raw/client.ts";
-import { endOf } from "./process-end.ts";
+import { endOf } from "./process-exit.ts";
 import { RecordedLoad } from "./recorded-load.ts";
 import { SystemCallFaults } from "./system-call-faults.ts";
 

@@ -8,7 +8,7 @@ import { until, withCluster } from "../cluster/cluster.ts";
 import type { ClusterMember } from "../cluster/cluster-member.ts";
 import { clusterPrograms, skipWithoutPrograms } from "../cluster/cluster-programs.ts";
 import { HANG_LIMIT_MS } from "../process/time-limits.ts";
-import { fatalLine } from "./process-end.ts";
+import { fatalLine } from "./process-exit.ts";
 
 const skip = skipWithoutPrograms(["kvorum"]);
 const VALUE = "a value to corrupt";

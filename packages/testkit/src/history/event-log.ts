@@ -4,9 +4,9 @@
  */
 
 import type { mvccpb } from "@kvorum/proto";
-import { eventsDifference, kvDifference } from "./answer-difference.ts";
 import type { CommittedLog, History, Watch } from "./history.ts";
 import { type LoggedEvent, loggedEvent } from "./reference-model.ts";
+import { eventsDifference, kvDifference } from "./response-difference.ts";
 import type { Violation } from "./violation.ts";
 
 const MAX_VIOLATIONS = 20;

@@ -69,8 +69,8 @@ export function* historyLines(history: History): Generator<string> {
       const createRequest = toJson(request, typeOf("WatchCreateRequest"));
       yield JSON.stringify({ type: "segment", watch: id, client, ...rest, request: createRequest });
       for (const { response, ...times } of receipts) {
-        const answer = toJson(response, typeOf("WatchResponse"));
-        yield JSON.stringify({ type: "receipt", watch: id, ...times, response: answer });
+        const reply = toJson(response, typeOf("WatchResponse"));
+        yield JSON.stringify({ type: "receipt", watch: id, ...times, response: reply });
       }
     }
   }
@@ -247,8 +247,8 @@ function readOperation(json: Json, place: number): Operation {
   if (errorCode !== null && !Object.hasOwn(errorTable, String(errorCode))) {
     fail(`unknown error code ${String(errorCode)}`);
   }
-  const answer = json["answer"];
-  if ((outcome === "done") !== (answer !== null)) fail("answer and outcome disagree");
+  const response = json["answer"];
+  if ((outcome === "done") !== (response !== null)) fail("answer and outcome disagree");
   const endedAt = asNumberOrNull(json, "endedAt");
   if ((outcome === "open") !== (endedAt === null)) fail("end and outcome disagree");
   return {
@@ -262,7 +262,7 @@ function readOperation(json: Json, place: number): Operation {
     endedAt,
     endedMs: asNumberOrNull(json, "endedMs"),
     outcome,
-    answer: answer === null ? null : fromJson(answer, typeOf(names[1])),
+    answer: response === null ? null : fromJson(response, typeOf(names[1])),
     errorCode: errorCode as ErrorCode | null,
     reason: asText(json, "reason"),
   } as Operation;

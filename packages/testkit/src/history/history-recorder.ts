@@ -77,16 +77,16 @@ export class HistoryRecorder {
   /** The answer came. */
   done<M extends Method>(
     operation: OperationOf<M>,
-    answer: Messages[M]["answer"],
+    response: Messages[M]["answer"],
     nowMs: number,
   ): void {
     this.#end(operation as unknown as Operation, "done", nowMs);
-    operation.answer = answer;
+    operation.answer = response;
   }
 
   /** As `done`, for an answer whose method is known only at run time. */
-  doneAny(operation: Operation, answer: object, nowMs: number): void {
-    this.done(operation as OperationOf<"Put">, answer as etcdserverpb.PutResponse, nowMs);
+  doneAny(operation: Operation, response: object, nowMs: number): void {
+    this.done(operation as OperationOf<"Put">, response as etcdserverpb.PutResponse, nowMs);
   }
 
   /** The request failed; the error table decides between `refused` and `unknown`. */

@@ -5,11 +5,11 @@
  */
 
 import type { etcdserverpb, mvccpb } from "@kvorum/proto";
-import { eventsDifference } from "./answer-difference.ts";
 import { EventLog } from "./event-log.ts";
 import type { Operation } from "./history.ts";
 import { DELETE, isInRange, type LoggedEvent, type ReferenceModel } from "./reference-model.ts";
 import { visitReach } from "./request-reach.ts";
+import { eventsDifference } from "./response-difference.ts";
 
 export class KnownState {
   readonly model: ReferenceModel;
@@ -110,7 +110,10 @@ export class KnownState {
    * Takes the unsure keys of a range from its answer.
    * @returns false where the answer does not show them whole.
    */
-  learnFromRange(request: etcdserverpb.RangeRequest, answer: etcdserverpb.RangeResponse): boolean {
+  learnFromRange(
+    request: etcdserverpb.RangeRequest,
+    response: etcdserverpb.RangeResponse,
+  ): boolean {
     const unsure = this.#unsureIn(request.key, request.rangeEnd);
     if (unsure.length === 0) return true;
     if (!isPlainRange(request)) return false;
@@ -118,7 +121,7 @@ export class KnownState {
     for (const name of unsure) {
       this.#learn(
         name,
-        answer.kvs.find((each) => sameName(each.key, name)),
+        response.kvs.find((each) => sameName(each.key, name)),
       );
     }
     return true;

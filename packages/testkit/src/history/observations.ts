@@ -27,7 +27,7 @@ export class Observations {
     for (const operation of history.operations) {
       last = Math.max(last, operation.calledAt, operation.endedAt ?? 0);
       if (operation.outcome === "done")
-        maxRevision = Math.max(maxRevision, revisionTold(operation));
+        maxRevision = Math.max(maxRevision, revisionReported(operation));
     }
     for (const { segments } of history.watches) {
       for (const { calledAt, receipts } of segments) {
@@ -49,7 +49,7 @@ export class Observations {
         compactCeilings[operation.calledAt + 1] = operation.request.revision;
       }
       if (operation.outcome !== "done") continue;
-      const revision = revisionTold(operation);
+      const revision = revisionReported(operation);
       floors[operation.endedAt! + 1] = revision;
       tellers[operation.endedAt! + 1] = operation.id;
       if (operation.endedMs! < firstSeenMs[revision]!) firstSeenMs[revision] = operation.endedMs!;
@@ -117,7 +117,7 @@ export class Observations {
 }
 
 /** The revision that an answer proves to exist. */
-export function revisionTold(operation: Operation): number {
+export function revisionReported(operation: Operation): number {
   return (operation.answer as { header: etcdserverpb.ResponseHeader | null }).header?.revision ?? 0;
 }
 

@@ -5,7 +5,7 @@
  */
 
 import type { Operation } from "./history.ts";
-import { type Observations, revisionTold } from "./observations.ts";
+import { type Observations, revisionReported } from "./observations.ts";
 import { operationText } from "./operation-text.ts";
 import { canWrite, didWrite, isLocal } from "./request-reach.ts";
 import type { ViolationList } from "./violation-list.ts";
@@ -34,7 +34,7 @@ export function checkRealTime(
   }
   if (isLocal(operation)) return;
   const floor = observations.floorAt(calledAt);
-  const revision = revisionTold(operation);
+  const revision = revisionReported(operation);
   if (revision > floor || (revision === floor && !didWrite(operation))) return;
   const teller = observations.tellerAt(calledAt);
   const who = teller.watches.length > 0 ? `watch ${teller.watches[0]}` : "an answer";

@@ -124,13 +124,13 @@ export class ReferenceModel {
         return answered(this.range(call.request, this.revision), NO_EVENTS);
       case "Put": {
         const events: LoggedEvent[] = [];
-        const answer = this.#put(call.request, revision, events);
-        return answer === null ? failed("key not found") : answered(answer, events);
+        const response = this.#put(call.request, revision, events);
+        return response === null ? failed("key not found") : answered(response, events);
       }
       case "DeleteRange": {
         const events: LoggedEvent[] = [];
-        const answer = this.#deleteRange(call.request, revision, events);
-        return answered(answer, events);
+        const response = this.#deleteRange(call.request, revision, events);
+        return answered(response, events);
       }
       case "Txn":
         return this.#txn(call.request, given as etcdserverpb.TxnResponse | null, trustsBranch);
@@ -156,44 +156,44 @@ export class ReferenceModel {
   }
 
   range(request: etcdserverpb.RangeRequest, headerRevision: number): etcdserverpb.RangeResponse {
-    const answer = etcdserverpb.createRangeResponse();
-    answer.header = header(headerRevision);
+    const response = etcdserverpb.createRangeResponse();
+    response.header = header(headerRevision);
     const name = bytesToLatin1(request.key);
     if (request.rangeEnd.length === 0) {
       const kv = this.#kvs.get(name);
-      if (kv === undefined) return answer;
-      answer.count = 1;
-      answer.kvs.push(kv);
+      if (kv === undefined) return response;
+      response.count = 1;
+      response.kvs.push(kv);
     } else {
       const [from, to] = this.#interval(name, request.rangeEnd);
-      answer.count = to - from;
-      if (request.countOnly) return answer;
+      response.count = to - from;
+      if (request.countOnly) return response;
       // Sorting by another field sees only what the limit let through.
       let end = to;
       if (request.limit > 0 && !isFiltered(request) && !isSorted(request)) {
         end = Math.min(to, from + request.limit + 1);
       }
-      for (let i = from; i < end; i++) answer.kvs.push(this.#kvs.get(this.#names[i]!)!);
+      for (let i = from; i < end; i++) response.kvs.push(this.#kvs.get(this.#names[i]!)!);
     }
     if (request.countOnly) {
-      answer.kvs = [];
-      return answer;
+      response.kvs = [];
+      return response;
     }
-    if (isFiltered(request)) answer.kvs = answer.kvs.filter((kv) => isWanted(kv, request));
-    sortKvs(answer.kvs, request);
-    if (request.limit > 0 && answer.kvs.length > request.limit) {
-      answer.kvs.length = request.limit;
-      answer.more = true;
+    if (isFiltered(request)) response.kvs = response.kvs.filter((kv) => isWanted(kv, request));
+    sortKvs(response.kvs, request);
+    if (request.limit > 0 && response.kvs.length > request.limit) {
+      response.kvs.length = request.limit;
+      response.more = true;
     }
     if (request.keysOnly) {
       const keepsLease = this.#keysOnlyKeepsLease || request.sortTarget === 4;
-      answer.kvs = answer.kvs.map((kv) => ({
+      response.kvs = response.kvs.map((kv) => ({
         ...kv,
         value: EMPTY_BYTES,
         lease: keepsLease ? kv.lease : 0n,
       }));
     }
-    return answer;
+    return response;
   }
 
   #put(
@@ -222,14 +222,14 @@ export class ReferenceModel {
     revision: number,
     events: LoggedEvent[],
   ): etcdserverpb.DeleteRangeResponse {
-    const answer = etcdserverpb.createDeleteRangeResponse();
+    const response = etcdserverpb.createDeleteRangeResponse();
     for (const name of this.namesIn(request.key, request.rangeEnd)) {
-      if (request.prevKv) answer.prevKvs.push(this.#kvs.get(name)!);
+      if (request.prevKv) response.prevKvs.push(this.#kvs.get(name)!);
       this.#delete(name, revision, events);
-      answer.deleted++;
+      response.deleted++;
     }
-    answer.header = header(events.length > 0 ? revision : revision - 1);
-    return answer;
+    response.header = header(events.length > 0 ? revision : revision - 1);
+    return response;
   }
 
   #delete(name: string, revision: number, events: LoggedEvent[]): void {
@@ -270,9 +270,9 @@ export class ReferenceModel {
     const failure = this.#txnFailure(request, plan);
     if (failure !== "") return failed(failure);
     const events: LoggedEvent[] = [];
-    const answer = this.#runTxn(request, plan, given, events);
-    answer.header = header(events.length > 0 ? this.revision + 1 : this.revision);
-    return answered(answer, events);
+    const response = this.#runTxn(request, plan, given, events);
+    response.header = header(events.length > 0 ? this.revision + 1 : this.revision);
+    return answered(response, events);
   }
 
   #plan(request: etcdserverpb.TxnRequest, trusted: etcdserverpb.TxnResponse | null): TxnPlan {
@@ -311,8 +311,8 @@ export class ReferenceModel {
     given: etcdserverpb.TxnResponse | null,
     events: LoggedEvent[],
   ): etcdserverpb.TxnResponse {
-    const answer = etcdserverpb.createTxnResponse();
-    answer.succeeded = plan.succeeded;
+    const reply = etcdserverpb.createTxnResponse();
+    reply.succeeded = plan.succeeded;
     const revision = this.revision + 1;
     const ops = plan.succeeded ? request.success : request.failure;
     for (const [i, op] of ops.entries()) {
@@ -337,9 +337,9 @@ export class ReferenceModel {
         );
         response.responseTxn.header = header(0);
       }
-      answer.responses.push(response);
+      reply.responses.push(response);
     }
-    return answer;
+    return reply;
   }
 
   #holds(compare: etcdserverpb.Compare): boolean {

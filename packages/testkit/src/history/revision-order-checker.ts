@@ -16,13 +16,6 @@
  * members' logs gets zero. Not here: authorization, watches, times of leases.
  */
 
-import {
-  answerDifference,
-  eventsDifference,
-  eventsText,
-  rangeBodyDifference,
-} from "./answer-difference.ts";
-import { AnswerPlaces, type RangeAnswer } from "./answer-places.ts";
 import { type EventLog, mergeLogs } from "./event-log.ts";
 import type { History, Operation } from "./history.ts";
 import { KnownState } from "./known-state.ts";
@@ -36,6 +29,13 @@ import {
   ReferenceModel,
 } from "./reference-model.ts";
 import { isLocal } from "./request-reach.ts";
+import {
+  eventsDifference,
+  eventsText,
+  rangeBodyDifference,
+  responseDifference,
+} from "./response-difference.ts";
+import { type ObservedRange, ResponsePositions } from "./response-positions.ts";
 import { type LeaseEnd, UnacknowledgedRevisions } from "./unacknowledged-revisions.ts";
 import type { Violation } from "./violation.ts";
 import { ViolationList } from "./violation-list.ts";
@@ -85,7 +85,7 @@ class Replay {
   readonly #lastRevision: number;
   /** Where the final logs of the members end; infinite without logs. */
   readonly #committedEnd: number;
-  readonly #places: AnswerPlaces;
+  readonly #places: ResponsePositions;
   readonly #state: KnownState;
   readonly #unacknowledged: UnacknowledgedRevisions;
   /** The mutations that were acknowledged, by their revisions. */
@@ -102,7 +102,7 @@ class Replay {
     const known = merged.log;
     const first = model.revision;
     const last = Math.max(first, observations.maxRevision, known.lastRevision);
-    const places = new AnswerPlaces(operations, { first, last }, violations);
+    const places = new ResponsePositions(operations, { first, last }, violations);
     const state = new KnownState(model);
     this.#operations = operations;
     this.#observations = observations;
@@ -211,7 +211,7 @@ class Replay {
     const wrong =
       due.answer === null
         ? `it had to fail: ${due.failure}`
-        : answerDifference(operation.method, due.answer, operation.answer!);
+        : responseDifference(operation.method, due.answer, operation.answer!);
     if (wrong !== null) this.#violations.report("P2", "wrong answer", wrong, [operation]);
   }
 
@@ -238,11 +238,11 @@ class Replay {
   // -- answers at one state
 
   #checkState(r: number): void {
-    for (const operation of this.#places.answersAt(r)) this.#checkAnswer(r, operation);
+    for (const operation of this.#places.answersAt(r)) this.#checkResponse(r, operation);
     for (const read of this.#places.pastReadsAt(r)) this.#checkRange(read);
   }
 
-  #checkAnswer(r: number, operation: Operation): void {
+  #checkResponse(r: number, operation: Operation): void {
     if (this.#authors.get(r) === operation.id) return;
     if (operation.method === "Range") {
       this.#checkRange({ operation, request: operation.request, answer: operation.answer! });
@@ -266,13 +266,13 @@ class Replay {
       const text = `answered without effect, due [${eventsText(due.events)}]`;
       violations.report("P2", "wrong answer", text, [operation]);
     } else {
-      const difference = answerDifference(operation.method, due.answer, operation.answer!);
+      const difference = responseDifference(operation.method, due.answer, operation.answer!);
       if (difference === null) return;
       violations.report(isLocal(operation) ? "P6" : "P2", "wrong answer", difference, [operation]);
     }
   }
 
-  #checkRange({ operation, request, answer }: RangeAnswer): void {
+  #checkRange({ operation, request, answer }: ObservedRange): void {
     if (!this.#state.learnFromRange(request, answer)) {
       this.#skippedCount++;
       return;

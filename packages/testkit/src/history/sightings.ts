@@ -13,15 +13,15 @@ export function visitSightings(history: History, visit: SightingVisitor): void {
   };
   const seeRange = (
     request: etcdserverpb.RangeRequest | null,
-    answer: etcdserverpb.RangeResponse,
+    response: etcdserverpb.RangeResponse,
   ): void => {
     // Without values it is no sighting of the whole.
     if (request?.keysOnly === true) return;
-    for (const kv of answer.kvs) see(kv);
+    for (const kv of response.kvs) see(kv);
   };
-  const seeTxn = (request: etcdserverpb.TxnRequest, answer: etcdserverpb.TxnResponse): void => {
-    const ops = answer.succeeded ? request.success : request.failure;
-    for (const [i, response] of answer.responses.entries()) {
+  const seeTxn = (request: etcdserverpb.TxnRequest, reply: etcdserverpb.TxnResponse): void => {
+    const ops = reply.succeeded ? request.success : request.failure;
+    for (const [i, response] of reply.responses.entries()) {
       const op = ops[i];
       if (response.responseRange) seeRange(op?.requestRange ?? null, response.responseRange);
       if (response.responsePut) see(response.responsePut.prevKv);

@@ -255,9 +255,9 @@ export function listTransactions(history: History): ListTransaction[] {
           appends.push({ key: name, item: items.pop() ?? "" });
           reads.push({ key: name, items });
         }
-        const answer = operation.answer?.responses[i]?.responseRange;
-        if (op.requestRange && answer && isWholeRead(op.requestRange)) {
-          readLists(op.requestRange, answer, reads);
+        const response = operation.answer?.responses[i]?.responseRange;
+        if (op.requestRange && response && isWholeRead(op.requestRange)) {
+          readLists(op.requestRange, response, reads);
         }
       }
     }
@@ -281,12 +281,12 @@ function isWholeRead(request: etcdserverpb.RangeRequest): boolean {
 
 function readLists(
   request: etcdserverpb.RangeRequest,
-  answer: etcdserverpb.RangeResponse,
+  response: etcdserverpb.RangeResponse,
   reads: { key: string; items: string[] }[],
 ): void {
   const key = bytesToLatin1(request.key);
   if (!key.startsWith(listKeyPrefix)) return;
-  const [kv] = answer.kvs;
+  const [kv] = response.kvs;
   reads.push({ key, items: kv === undefined ? [] : itemsOf(kv.value) });
 }
 

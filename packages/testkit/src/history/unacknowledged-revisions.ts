@@ -5,8 +5,6 @@
  */
 
 import type { mvccpb } from "@kvorum/proto";
-import { eventsDifference } from "./answer-difference.ts";
-import type { AnswerPlaces } from "./answer-places.ts";
 import type { EventLog } from "./event-log.ts";
 import type { History, Operation } from "./history.ts";
 import type { KnownState } from "./known-state.ts";
@@ -19,6 +17,8 @@ import {
 import type { Observations } from "./observations.ts";
 import { DELETE, type LoggedEvent, PUT } from "./reference-model.ts";
 import { canWrite } from "./request-reach.ts";
+import { eventsDifference } from "./response-difference.ts";
+import type { ResponsePositions } from "./response-positions.ts";
 import { visitSightings } from "./sightings.ts";
 import { EffectIndex, EffectMatching, firstAlternatives } from "./unacknowledged-effects.ts";
 import { UnexplainedEffects } from "./unexplained-effects.ts";
@@ -47,7 +47,7 @@ const MAX_GUESSES = 200;
 export class UnacknowledgedRevisions {
   readonly #history: History;
   readonly #operations: readonly Operation[];
-  readonly #places: AnswerPlaces;
+  readonly #places: ResponsePositions;
   readonly #known: EventLog;
   readonly #observations: Observations;
   readonly #state: KnownState;
@@ -70,7 +70,7 @@ export class UnacknowledgedRevisions {
 
   constructor(parts: {
     readonly history: History;
-    readonly places: AnswerPlaces;
+    readonly places: ResponsePositions;
     /** The events that members and watches tell. */
     readonly known: EventLog;
     readonly observations: Observations;

@@ -3,12 +3,12 @@
  * that came twice, before its call or in spite of a refusal, a part of a lease's keys.
  */
 
-import { eventsDifference, eventsText } from "./answer-difference.ts";
 import type { Operation } from "./history.ts";
 import type { KnownState } from "./known-state.ts";
-import { type Observations, revisionTold } from "./observations.ts";
+import { type Observations, revisionReported } from "./observations.ts";
 import { DELETE, type LoggedEvent } from "./reference-model.ts";
 import { canWrite } from "./request-reach.ts";
+import { eventsDifference, eventsText } from "./response-difference.ts";
 import { EffectIndex } from "./unacknowledged-effects.ts";
 import type { ViolationList } from "./violation-list.ts";
 
@@ -77,7 +77,7 @@ export class UnexplainedEffects {
       if (operation.outcome === "refused") {
         this.#violations.report("P13", "refused effect", `${text}: it was refused`, [operation]);
       } else {
-        const detail = `${text}: acknowledged at revision ${revisionTold(operation)}`;
+        const detail = `${text}: acknowledged at revision ${revisionReported(operation)}`;
         this.#violations.report("P13", "done twice", detail, [operation]);
       }
       return true;

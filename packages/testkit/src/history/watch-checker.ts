@@ -10,11 +10,11 @@
  * revision on it is owed everything.
  */
 
-import { eventDifference, eventsText, previousDifference } from "./answer-difference.ts";
 import type { EventLog } from "./event-log.ts";
 import type { History, Watch, WatchReceipt, WatchSegment } from "./history.ts";
 import type { Observations } from "./observations.ts";
 import { isInRange, type LoggedEvent, loggedEvent } from "./reference-model.ts";
+import { eventDifference, eventsText, previousDifference } from "./response-difference.ts";
 import type { Violation, ViolationKind } from "./violation.ts";
 
 export interface WatchCheckOptions {
@@ -73,7 +73,7 @@ function checkResumption(
   add("watch protocol", text);
 }
 
-interface Surroundings {
+interface ProcessEnvironment {
   readonly log: EventLog;
   readonly observations: Observations;
   readonly report: (kind: ViolationKind, text: string) => void;
@@ -98,11 +98,11 @@ class SegmentCheck {
   #lastOfResponse = 0;
   #fragments: LoggedEvent[] = [];
 
-  constructor(segment: WatchSegment, surroundings: Surroundings) {
+  constructor(segment: WatchSegment, environment: ProcessEnvironment) {
     this.#segment = segment;
-    this.#log = surroundings.log;
-    this.#observations = surroundings.observations;
-    this.#report = surroundings.report;
+    this.#log = environment.log;
+    this.#observations = environment.observations;
+    this.#report = environment.report;
     this.nextRevision = segment.request.startRevision;
     this.#startIsOpen = segment.request.startRevision === 0;
   }
@@ -159,9 +159,9 @@ class SegmentCheck {
     if (revision !== 0) {
       this.#report("watch cancel", `canceled by compaction with header revision ${revision}`);
     }
-    const asked = this.#observations.compactCeilingAt(receivedAt);
-    if (compactRevision > asked) {
-      const text = `canceled as compacted at ${compactRevision}, compaction was asked up to ${asked}`;
+    const requested = this.#observations.compactCeilingAt(receivedAt);
+    if (compactRevision > requested) {
+      const text = `canceled as compacted at ${compactRevision}, compaction was asked up to ${requested}`;
       this.#report("watch cancel", text);
     }
     if (!this.#startIsOpen && compactRevision <= this.nextRevision) {

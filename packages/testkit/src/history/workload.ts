@@ -465,17 +465,20 @@ export class WorkloadClient {
 
   // -- what answers teach
 
-  #rangeEnded(request: etcdserverpb.RangeRequest, answer: etcdserverpb.RangeResponse | null): void {
+  #rangeEnded(
+    request: etcdserverpb.RangeRequest,
+    response: etcdserverpb.RangeResponse | null,
+  ): void {
     const isPage = this.profile === "listWatch" && request.limit === PAGE_KEYS;
-    if (answer === null) {
+    if (response === null) {
       if (isPage) this.#page = null;
       return;
     }
-    if (!request.countOnly) this.#sawKeys(request, answer);
+    if (!request.countOnly) this.#sawKeys(request, response);
     if (!isPage || request.rangeEnd.length === 0) return;
-    const revision = request.revision === 0 ? answer.header!.revision : request.revision;
-    const last = answer.kvs.at(-1);
-    if (answer.more && last !== undefined && isPlainPage(request)) {
+    const revision = request.revision === 0 ? response.header!.revision : request.revision;
+    const last = response.kvs.at(-1);
+    if (response.more && last !== undefined && isPlainPage(request)) {
       const key = new Uint8Array(last.key.length + 1);
       key.set(last.key);
       this.#page = { key, revision };
@@ -485,11 +488,11 @@ export class WorkloadClient {
     }
   }
 
-  #sawKeys(request: etcdserverpb.RangeRequest, answer: etcdserverpb.RangeResponse): void {
-    if (request.rangeEnd.length === 0 && answer.count === 0) {
+  #sawKeys(request: etcdserverpb.RangeRequest, response: etcdserverpb.RangeResponse): void {
+    if (request.rangeEnd.length === 0 && response.count === 0) {
       this.#sawKey(bytesToLatin1(request.key), "", 0);
     }
-    for (const { key, value, modRevision } of answer.kvs) {
+    for (const { key, value, modRevision } of response.kvs) {
       this.#sawKey(bytesToLatin1(key), request.keysOnly ? null : bytesToLatin1(value), modRevision);
     }
   }
@@ -500,11 +503,11 @@ export class WorkloadClient {
     } else this.#seen.set(name, modRevision);
   }
 
-  #txnEnded(request: etcdserverpb.TxnRequest, answer: etcdserverpb.TxnResponse | null): void {
-    if (answer === null) return;
-    const ops = answer.succeeded ? request.success : request.failure;
-    const revision = answer.header!.revision;
-    for (const [i, { responseRange, responsePut }] of answer.responses.entries()) {
+  #txnEnded(request: etcdserverpb.TxnRequest, response: etcdserverpb.TxnResponse | null): void {
+    if (response === null) return;
+    const ops = response.succeeded ? request.success : request.failure;
+    const revision = response.header!.revision;
+    for (const [i, { responseRange, responsePut }] of response.responses.entries()) {
       const op = ops[i];
       if (responseRange !== null && op?.requestRange) this.#sawKeys(op.requestRange, responseRange);
       if (responsePut !== null && op?.requestPut) {
@@ -514,7 +517,7 @@ export class WorkloadClient {
     }
     const attempt = this.#lockAttempt;
     const put = request.success[0]?.requestPut;
-    if (attempt === null || !answer.succeeded || put?.lease !== attempt.lease) return;
+    if (attempt === null || !response.succeeded || put?.lease !== attempt.lease) return;
     this.#lockAttempt = null;
     this.#lock = {
       name: attempt.name,
@@ -525,17 +528,17 @@ export class WorkloadClient {
   }
 
   #grantEnded(
-    asked: bigint,
-    answer: etcdserverpb.LeaseGrantResponse | null,
+    requested: bigint,
+    response: etcdserverpb.LeaseGrantResponse | null,
     outcome: Operation["outcome"],
   ): void {
     const attempt = this.#lockAttempt;
-    if (attempt?.lease === asked) {
+    if (attempt?.lease === requested) {
       if (outcome === "done") attempt.isGranted = true;
       else this.#lockAttempt = null;
     } else if (outcome !== "refused") {
       // Of an unanswered grant the lease may exist: using it shows which.
-      this.#leases.push(answer?.ID ?? asked);
+      this.#leases.push(response?.ID ?? requested);
       if (this.#leases.length > 4) this.#leases.shift();
     }
   }

@@ -20,9 +20,9 @@ import { TemporaryDirectory } from "../process/temporary-directory.ts";
 /** What the test looks at of OpenTelemetry's messages, with their numbers. */
 const schema = `syntax = "proto3";
 package opentelemetry.proto.collector.trace.v1;
-service TraceService { rpc Export(Request) returns (Answer); }
+service TraceService { rpc Export(Request) returns (Response); }
 message Request { repeated ResourceSpans resource_spans = 1; }
-message Answer {}
+message Response {}
 message ResourceSpans { Resource resource = 1; repeated ScopeSpans scope_spans = 2; }
 message Resource { repeated KeyValue attributes = 1; }
 message ScopeSpans { repeated Span spans = 2; }
@@ -71,9 +71,9 @@ async function collector(t: TestContext): Promise<{ port: number; requests: Expo
   const requests: ExportRequest[] = [];
   const server = new Server();
   server.addService(service.service, {
-    Export: (call: { request: ExportRequest }, answer: (error: null, value: object) => void) => {
+    Export: (call: { request: ExportRequest }, respond: (error: null, value: object) => void) => {
       requests.push(call.request);
-      answer(null, {});
+      respond(null, {});
     },
   });
   t.after(() => server.forceShutdown());

@@ -151,8 +151,8 @@ test("an in-memory member cannot rejoin under its old ID, as a learner or as a v
   await using second = await prepareSecond(first, peerUrl, "existing");
   const assertCannotRejoin = async (id: string) => {
     await second.kill();
-    const refusal = `member ${BigInt(id).toString(16)} has already been bootstrapped`;
-    await assertStartFails(second, new RegExp(refusal));
+    const rejection = `member ${BigInt(id).toString(16)} has already been bootstrapped`;
+    await assertStartFails(second, new RegExp(rejection));
   };
 
   const learnerId = await addMember(first, peerUrl, true);

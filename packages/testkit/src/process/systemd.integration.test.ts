@@ -107,6 +107,6 @@ test("the unit of a release is active, beats and stops under systemd", { skip },
 
   assert.ok(existsSync(file("printed")), stdout + stderr);
   const printed = readFileSync(file("printed"), "utf8");
-  const told = `${printed}${readFileSync(file("errors"), "utf8")}${stdout}${stderr}`;
-  assert.equal(printed, "OK\nnotify\nmain\netcd\nactive\n0\nsuccess\n", told);
+  const reported = `${printed}${readFileSync(file("errors"), "utf8")}${stdout}${stderr}`;
+  assert.equal(printed, "OK\nnotify\nmain\netcd\nactive\n0\nsuccess\n", reported);
 });

@@ -13,12 +13,7 @@ import { findProgram, skipWithout } from "../process/programs.ts";
 import { serverUnderTest } from "../process/server-command.ts";
 import { repositoryRoot } from "../process/shared-files.ts";
 import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import {
-  type CertificateFiles,
-  OpensslAuthority,
-  replacePair,
-  serialOf,
-} from "./openssl-authority.ts";
+import { type CertificateFiles, OpensslCa, replacePair, serialOf } from "./openssl-ca.ts";
 import { type Output, runProgram } from "./run-program.ts";
 import { startTlsCluster, type TlsMember } from "./tls-cluster.ts";
 
@@ -28,7 +23,7 @@ const ownEtcdctl = join(repositoryRoot, "packages/etcdctl/dist/main.js");
 
 /** Disposed of after all tests. */
 const cleanups: (() => unknown)[] = [];
-let authority: OpensslAuthority;
+let authority: OpensslCa;
 let server1: CertificateFiles;
 let client: CertificateFiles;
 /** Wants client certificates. */
@@ -40,7 +35,7 @@ before(async () => {
   if (skip !== false || typeof server === "string") return;
   const directory = TemporaryDirectory.create({ name: "tls", parent: null });
   cleanups.push(() => directory.remove());
-  authority = new OpensslAuthority(directory.path);
+  authority = new OpensslCa(directory.path);
   const alternativeNames = "IP:127.0.0.1,DNS:localhost";
   server1 = authority.issue({ name: "server", commonName: "server", alternativeNames });
   client = authority.issue({ name: "client", commonName: "reader", alternativeNames });
@@ -125,8 +120,8 @@ test("curl reaches health and the gateway over HTTP/1.1 and HTTP/2", { skip }, a
     const shown = await curl(open, "/version", version, "-o", "/dev/null", "-w", "%{http_version}");
     assert.equal(shown.stdout, version === "--http2" ? "2" : "1.1");
     const put = '{"key":"Y3VybA==","value":"MQ=="}';
-    const answer = await curl(open, "/v3/kv/put", version, "-d", put);
-    assert.match(answer.stdout, /"revision":"\d+"/);
+    const response = await curl(open, "/v3/kv/put", version, "-d", put);
+    assert.match(response.stdout, /"revision":"\d+"/);
     // etcd's long request lines are refused on plain ports only.
     const long = await curl(open, `/health?${"x".repeat(6000)}`, version);
     assert.match(long.stdout, /^\{"health":"true"/, version);
@@ -161,8 +156,8 @@ test("grpc-js works over TLS, and only with a certificate", { skip }, async () =
     }).finally(() => channel.close());
   };
   const own = grpc.credentials.createSsl(ca, readFileSync(client.key), readFileSync(client.cert));
-  const answer = etcdserverpb.decodeRangeResponse(await range(own));
-  assert.notEqual(answer.header?.memberId, 0n);
+  const response = etcdserverpb.decodeRangeResponse(await range(own));
+  assert.notEqual(response.header?.memberId, 0n);
   await assert.rejects(range(grpc.credentials.createSsl(ca)), { code: grpc.status.UNAVAILABLE });
 });
 

@@ -15,7 +15,7 @@ import {
 } from "../cluster/cluster-programs.ts";
 import { skipWithout } from "../process/programs.ts";
 import { TemporaryDirectory } from "../process/temporary-directory.ts";
-import { type CertificateFiles, OpensslAuthority } from "./openssl-authority.ts";
+import { type CertificateFiles, OpensslCa } from "./openssl-ca.ts";
 import { launchTlsCluster, startTlsCluster, type TlsMember } from "./tls-cluster.ts";
 
 const mixed = kindsUnderTest(["kvorum", "go", "go"]);
@@ -25,7 +25,7 @@ const skipMixed = missing || skipWithoutPrograms(mixed);
 const skipKvorum = missing || skipWithoutPrograms(kvorums);
 
 let directory: TemporaryDirectory;
-let authority: OpensslAuthority;
+let authority: OpensslCa;
 let memberPair: CertificateFiles;
 /** Of the same authority, for an address that nobody here has. */
 let awayPair: CertificateFiles;
@@ -35,7 +35,7 @@ let otherPair: CertificateFiles;
 before(() => {
   if (missing !== false) return;
   directory = TemporaryDirectory.create({ name: "tls", parent: null });
-  authority = new OpensslAuthority(directory.path);
+  authority = new OpensslCa(directory.path);
   const alternativeNames = "IP:127.0.0.1";
   memberPair = authority.issue({ name: "member", commonName: "member", alternativeNames });
   otherPair = authority.issue({ name: "other", commonName: "other", alternativeNames });
@@ -91,10 +91,10 @@ async function exercise(members: readonly TlsMember[]): Promise<void> {
     members.map(async ({ member }) => {
       await member.serving();
       const client = await member.control();
-      const answer = await client.invoke<etcdserverpb.HashKVResponse>("Maintenance/HashKV", {
+      const response = await client.invoke<etcdserverpb.HashKVResponse>("Maintenance/HashKV", {
         revision,
       });
-      return answer.hash;
+      return response.hash;
     }),
   );
   assert.equal(new Set(hashes).size, 1, `hashes ${hashes.join(" ")} at revision ${revision}`);
@@ -153,9 +153,9 @@ for (const [index, kind] of [
     const inside = members.filter((_, i) => i !== index);
     await Promise.all(inside.map(({ member }) => member.serving()));
     for (const { member } of inside) await put(member, `inside/${member.name}`);
-    const refusal = /certificate is valid for 10\.99\.0\.1, not 127\.0\.0\.1/;
+    const rejection = /certificate is valid for 10\.99\.0\.1, not 127\.0\.0\.1/;
     for (const { member } of inside) {
-      await logged(member, refusal);
+      await logged(member, rejection);
       assert.match(member.output, /"msg":"rejected connection[^\n]*10\.99\.0\.1/);
     }
   });

@@ -65,7 +65,7 @@ export class Dispatcher {
     if (isReadOnly && !(route.isAllowedReadOnly ?? route.method === "GET"))
       throw new Problem("ReadOnly");
     const isLongLived = route.isLongLived?.(query) === true;
-    exchange.answersHalfClosed = !isLongLived;
+    exchange.respondsAfterHalfClose = !isLongLived;
     const body = route.body === undefined ? NO_BODY : await this.#readBody(exchange, route);
     const caller = route.isPublic
       ? { address: exchange.remoteAddress }

@@ -73,7 +73,7 @@ export function serveWith(server: Server, scheme = "http"): Promise<Loopback> {
   });
 }
 
-export interface RawAnswer {
+export interface RawResponse {
   readonly status: number;
   readonly headers: IncomingMessage["headers"];
   readonly text: string;
@@ -83,7 +83,7 @@ export interface RawAnswer {
 export function rawRequest(
   port: number,
   options: { method: string; path: string; headers?: Record<string, string>; body?: Uint8Array },
-): Promise<RawAnswer> {
+): Promise<RawResponse> {
   const { method, path, body } = options;
   return new Promise((resolve, reject) => {
     const length = body === undefined ? {} : { "Content-Length": String(body.length) };

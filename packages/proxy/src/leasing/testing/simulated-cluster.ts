@@ -73,7 +73,7 @@ export class SimulatedCluster {
       throw failed("requested lease not found", "did not happen", "LeaseNotFound");
     }
     this.#keep(events);
-    return (encode as (answer: object) => Uint8Array)(answer);
+    return (encode as (response: object) => Uint8Array)(answer);
   }
 
   grant(ttlSeconds: number): bigint {
@@ -147,10 +147,10 @@ export class SimulatedLink implements LeasingCluster, KvService {
     return this.#send(() => this.#cluster.apply(path, request), path.endsWith("/Range"));
   }
 
-  async kv<Request, Answer>(
-    method: Method<Request, Answer>,
+  async kv<Request, Response>(
+    method: Method<Request, Response>,
     request: Init<Request>,
-  ): Promise<Answer> {
+  ): Promise<Response> {
     const bytes = method.encode(request);
     const isRepeatable = method.kind === "read";
     return method.decode(
@@ -216,15 +216,15 @@ export class SimulatedLink implements LeasingCluster, KvService {
     };
   }
 
-  async #send<Answer>(work: () => Answer, isRepeatable: boolean): Promise<Answer> {
+  async #send<Response>(work: () => Response, isRepeatable: boolean): Promise<Response> {
     const { random, time } = this.#cluster;
     for (;;) {
       await this.#pass();
       const isLost = this.isCut || random.below(100) < this.lostPercent;
       if (!isLost) {
-        const answer = work();
+        const response = work();
         await this.#pass();
-        if (!this.isCut) return answer;
+        if (!this.isCut) return response;
       } else if (random.below(2) === 0) {
         // It is still on its way, and arrives when nobody thinks of it any more.
         time.after(random.below(10_000), () => {
@@ -252,7 +252,7 @@ export class SimulatedLink implements LeasingCluster, KvService {
 }
 
 /** Of a client that waits as long as it takes. */
-export function patientCall(token?: string): UnaryCall {
+export function callWithRetry(token?: string): UnaryCall {
   return {
     metadata: () => token,
     isOpen: true,

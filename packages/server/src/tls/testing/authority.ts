@@ -114,7 +114,7 @@ function alternativeNames(names: readonly string[]): x509.SubjectAlternativeName
 }
 
 /** By its basic constraints alone, whatever it may sign. */
-export function isAuthority(pem: string): boolean {
+export function isCa(pem: string): boolean {
   const certificate = new x509.X509Certificate(pem);
   return certificate.getExtension(x509.BasicConstraintsExtension)?.ca === true;
 }

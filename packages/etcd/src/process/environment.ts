@@ -1,0 +1,26 @@
+/** The host and Node.js dependencies that every kind of startup needs. */
+
+import { readFileSync } from "node:fs";
+import { endianness } from "node:os";
+import { extensions } from "@kvorum/extensions";
+import { systemClock, systemTimers } from "@kvorum/http2";
+import { type decideStart, goArchitecture } from "@kvorum/server";
+import { defaultRouteAddress } from "./default-route.ts";
+
+export function processEnvironment(): Pick<
+  Parameters<typeof decideStart>[0],
+  "extensions" | "platform" | "clock" | "timers" | "readFile" | "defaultHost"
+> {
+  return {
+    extensions,
+    platform: {
+      operatingSystem: process.platform,
+      goArchitecture: goArchitecture(process.arch, endianness()),
+      nodeVersion: process.version,
+    },
+    clock: systemClock,
+    timers: systemTimers,
+    readFile: (path) => readFileSync(path),
+    defaultHost: defaultRouteAddress,
+  };
+}

@@ -1,0 +1,204 @@
+/**
+ * Receive-side flow control (RFC 9113 section 5.2) combined with memory accounting, because
+ * granting window commits us to buffering that many bytes.
+ *
+ * - Every stream starts with the same small window. It is replenished in half-window steps as data
+ *   is consumed, so small messages do not each cost a WINDOW_UPDATE.
+ * - Once the length of a larger message is known, it is granted window for its whole remainder (a
+ *   "promise"), provided that all promises fit in a quarter of the connection's memory or no other
+ *   is outstanding. Other messages wait in FIFO order, so any number of large messages on one
+ *   connection complete in turn.
+ * - The connection window shrinks as memory fills. If the initial windows of incomplete messages
+ *   alone fill it, the newest ones are failed so that the others can proceed.
+ */
+
+import { assert } from "@kvorum/base";
+import type { Http2Limits } from "./limits.ts";
+import type { Http2Stream } from "./stream.ts";
+
+export interface WindowUpdateSink {
+  /** Sends WINDOW_UPDATE; stream 0 is the connection. */
+  sendWindowUpdate(streamId: number, increment: number): void;
+  /** The connection's memory use changed by `bytes`. */
+  inboundChanged(bytes: number): void;
+  /** The connection's memory is full, and some streams are about to be failed. */
+  inboundFull(): void;
+}
+
+/** Keeps promises well below the maximum window size of 2^31-1. */
+const MAX_PROMISE_BYTES = 2 ** 30;
+
+export class ReceiveWindow {
+  readonly #limits: Http2Limits;
+  readonly #sink: WindowUpdateSink;
+  readonly #halfStream: number;
+  readonly #halfConnection: number;
+  /** Bytes of the connection window that are used and not yet replenished. */
+  #used = 0;
+  #inboundBytes = 0;
+  #promisedBytes = 0;
+  /** Streams that hold memory here, oldest first. */
+  readonly #holders = new Set<Http2Stream>();
+  /** Streams whose large message is waiting for window, oldest first, with the bytes they need. */
+  readonly #waiting = new Map<Http2Stream, number>();
+  /**
+   * Streams that received a promise and still hold their message. At least one is always allowed.
+   */
+  readonly #favored = new Set<Http2Stream>();
+  #isShedding = false;
+
+  constructor(limits: Http2Limits, sink: WindowUpdateSink) {
+    this.#limits = limits;
+    this.#sink = sink;
+    this.#halfStream = limits.streamWindowBytes >>> 1;
+    this.#halfConnection = limits.connectionWindowBytes >>> 1;
+  }
+
+  /** Memory held for incomplete messages, paused readers and waiting requests. */
+  get inboundBytes(): number {
+    return this.#inboundBytes;
+  }
+
+  /**
+   * Charges a DATA frame, including padding, to the connection window. Returns false if it exceeds
+   * the window.
+   */
+  receiveOnConnection(frameBytes: number): boolean {
+    this.#used += frameBytes;
+    return this.#used <= this.#limits.connectionWindowBytes;
+  }
+
+  /**
+   * Charges a DATA frame, including padding, to the stream window. Returns false if it exceeds the
+   * window.
+   */
+  receiveOnStream(stream: Http2Stream, frameBytes: number): boolean {
+    stream.receiveUsed += frameBytes;
+    if (stream.promisedBytes > 0) this.#keepPromise(stream, frameBytes);
+    return stream.receiveUsed <= this.#limits.streamWindowBytes;
+  }
+
+  #keepPromise(stream: Http2Stream, bytes: number): void {
+    const kept = Math.min(stream.promisedBytes, bytes);
+    stream.promisedBytes -= kept;
+    this.#promisedBytes -= kept;
+  }
+
+  /** Replenishes the windows for consumed bytes. Call after handling each DATA frame. */
+  settle(stream: Http2Stream | null): void {
+    if (stream !== null && stream.receiveUsed >= this.#halfStream) this.grantStream(stream);
+    if (this.#used >= this.#halfConnection) this.#grantConnection();
+  }
+
+  /** Replenishes an open stream's window for the bytes consumed. */
+  grantStream(stream: Http2Stream): void {
+    if (stream.remoteClosed || stream.isPaused || stream.isCollecting) return;
+    const grant = stream.receiveUsed - stream.receiveHeld;
+    if (grant < this.#halfStream) return;
+    stream.receiveUsed -= grant;
+    this.#sink.sendWindowUpdate(stream.id, grant);
+  }
+
+  /** Returns how many bytes the peer may still send on the stream. */
+  availableFor(stream: Http2Stream): number {
+    return this.#limits.streamWindowBytes - stream.receiveUsed;
+  }
+
+  /**
+   * Ensures that the peer is eventually allowed to send the `missingBytes` that complete a message.
+   */
+  needs(stream: Http2Stream, missingBytes: number): void {
+    const available = this.availableFor(stream);
+    if (missingBytes <= available || stream.remoteClosed || this.#waiting.has(stream)) return;
+    const grant = Math.min(missingBytes - available, MAX_PROMISE_BYTES);
+    if (this.#waiting.size === 0 && this.#mayPromise(grant)) this.#promise(stream, grant);
+    else this.#waiting.set(stream, grant);
+  }
+
+  #mayPromise(bytes: number): boolean {
+    if (this.#favored.size === 0) return true;
+    const total = this.#inboundBytes + this.#promisedBytes + bytes;
+    return total <= this.#limits.maxConnectionMemoryBytes / 4;
+  }
+
+  #promise(stream: Http2Stream, bytes: number): void {
+    this.#favored.add(stream);
+    stream.promisedBytes += bytes;
+    stream.receiveUsed -= bytes;
+    this.#promisedBytes += bytes;
+    this.#sink.sendWindowUpdate(stream.id, bytes);
+  }
+
+  #promiseWaiting(): void {
+    for (const [stream, bytes] of this.#waiting) {
+      if (!this.#mayPromise(bytes)) return;
+      this.#waiting.delete(stream);
+      this.#promise(stream, bytes);
+    }
+  }
+
+  #grantConnection(): void {
+    const limits = this.#limits;
+    const least = 4 * limits.maxFrameBytes;
+    if (limits.maxConnectionMemoryBytes - this.#inboundBytes < least && !this.#isShedding) {
+      // Too little memory is left for any stream to make progress, so some must be failed.
+      this.#shed();
+    }
+    const room = limits.maxConnectionMemoryBytes - limits.connectionWindowBytes;
+    const grant = this.#used - Math.max(0, this.#inboundBytes - room);
+    const available = limits.connectionWindowBytes - this.#used;
+    if (grant >= this.#halfConnection || (grant > 0 && available < least)) {
+      this.#used -= grant;
+      this.#sink.sendWindowUpdate(0, grant);
+    }
+  }
+
+  /** Charges memory for a stream's received data. A negative value releases it. */
+  charge(stream: Http2Stream, bytes: number): void {
+    stream.inboundBytes += bytes;
+    this.#inboundBytes += bytes;
+    assert(stream.inboundBytes >= 0, "stream gave memory back twice");
+    if (stream.inboundBytes > 0) this.#holders.add(stream);
+    else {
+      this.#holders.delete(stream);
+      this.#favored.delete(stream);
+    }
+    this.#sink.inboundChanged(bytes);
+    if (bytes < 0) {
+      if (this.#waiting.size > 0) this.#promiseWaiting();
+      if (this.#used >= this.#halfConnection) this.#grantConnection();
+    } else if (!this.#isShedding && this.#inboundBytes > this.#limits.maxConnectionMemoryBytes) {
+      this.#shed();
+    }
+  }
+
+  /** Fails the newest streams that hold memory until some is free again. */
+  #shed(): void {
+    this.#isShedding = true;
+    this.#sink.inboundFull();
+    for (const stream of [...this.#holders].reverse()) {
+      if (this.#inboundBytes <= (this.#limits.maxConnectionMemoryBytes * 15) / 16) break;
+      stream.giveUp("memory");
+    }
+    this.#isShedding = false;
+  }
+
+  /** Drops a closed stream's pending window request and its promise. */
+  forget(stream: Http2Stream): void {
+    if (this.#waiting.size > 0) this.#waiting.delete(stream);
+    if (!this.#favored.delete(stream)) return;
+    this.#keepPromise(stream, stream.promisedBytes);
+    if (this.#waiting.size > 0) this.#promiseWaiting();
+  }
+
+  /** Clears all state on connection close. Returns the bytes that were still charged. */
+  clear(): number {
+    const rest = this.#inboundBytes;
+    this.#inboundBytes = 0;
+    this.#promisedBytes = 0;
+    this.#holders.clear();
+    this.#favored.clear();
+    this.#waiting.clear();
+    return rest;
+  }
+}

@@ -1,0 +1,188 @@
+/**
+ * A member's background maintenance: backend commits, log snapshots, key index checkpoints,
+ * deletion of compacted revisions, auto-compaction, and watcher catch-up.
+ */
+
+import type { TimerHandle } from "@kvorum/base";
+import { etcdserverpb, raftpb } from "@kvorum/proto";
+import { RequestField } from "@kvorum/store";
+import type { Failure } from "../common/failure.ts";
+import type { Leading } from "../common/interfaces.ts";
+import type { MemberEnvironment, MemberSettings } from "../common/member-options.ts";
+import { BackendCommits } from "../disk/backend-commits.ts";
+import type { Disk } from "../disk/disk.ts";
+import type { AppliedLog } from "../log/applied-log.ts";
+import type { EffectLoop } from "../log/effect-loop.ts";
+import type { Proposer } from "../log/proposer.ts";
+import type { OutgoingSnapshots } from "../snapshots/outgoing-snapshots.ts";
+import { PURGE_INTERVAL_MS, Snapshots } from "../snapshots/snapshots.ts";
+import { AutoCompaction } from "./auto-compaction.ts";
+import { CatchUp } from "./catch-up.ts";
+import { CompactionJobs } from "./compaction-jobs.ts";
+import type { IndexCheckpoints } from "./index-checkpoints.ts";
+import { KeyspaceCleaning } from "./keyspace-cleaning.ts";
+
+export interface BackgroundTasksOptions {
+  readonly disk: Disk;
+  readonly settings: MemberSettings;
+  readonly world: Pick<MemberEnvironment, "clock" | "timers" | "logger" | "metrics">;
+  readonly checkpoints: IndexCheckpoints;
+  readonly leadership: Leading;
+  /** Proposes auto-compactions without waiting. The next round checks the outcome. */
+  readonly proposer: Pick<Proposer, "proposeQuietly">;
+  /** Reports whether log entries must be retained for followers catching up after a snapshot. */
+  readonly outgoing: Pick<OutgoingSnapshots, "holdsLog">;
+  readonly loop: Pick<EffectLoop, "schedule">;
+  readonly appliedLog: Pick<AppliedLog, "retentions">;
+  readonly failure: Failure;
+}
+
+export class BackgroundTasks {
+  readonly commits: BackendCommits;
+  readonly catchUp: CatchUp;
+  readonly compactions: CompactionJobs;
+  readonly snapshots: Snapshots;
+  readonly #keyspaceCleaning: KeyspaceCleaning;
+
+  readonly #options: BackgroundTasksOptions;
+  readonly #autoCompaction: AutoCompaction | null;
+  #purgeTimer: TimerHandle | null = null;
+  #observedCommits = 0;
+  /** Index of the last change to raft's configuration. */
+  #confIndex: number;
+
+  constructor(options: BackgroundTasksOptions) {
+    this.#options = options;
+    const { checkpoints, disk, leadership, loop, outgoing, proposer, settings } = options;
+    const { guard: guarded, report: failed } = options.failure;
+    const { clock, timers, logger } = options.world;
+    const { store } = disk;
+    this.#confIndex = disk.snapshot.index;
+    this.snapshots = new Snapshots({
+      disk,
+      clock,
+      settings,
+      logger,
+      guarded,
+      failed,
+      isAlone: () => store.members.list.length <= 1,
+      holdsLog: () => outgoing.holdsLog,
+      confStateAt: (index) => (index < this.#confIndex ? null : this.#confState()),
+      // The log has a record to sync.
+      recorded: () => loop.schedule(),
+    });
+    this.commits = new BackendCommits({
+      timers,
+      settings,
+      guarded,
+      backend: disk.backend,
+      committed: () => {
+        this.#observeCommits();
+        this.snapshots.check();
+        // Check again when this commit is durable, even if no more writes arrive.
+        if (this.snapshots.isPostponed) this.commits.commitLater();
+        checkpoints.check();
+      },
+    });
+    this.catchUp = new CatchUp({ hub: store.watchHub, timers, guarded });
+    this.compactions = new CompactionJobs({
+      store,
+      timers,
+      clock,
+      settings,
+      guarded,
+      logger,
+      commit: () => this.commits.commitNow(),
+    });
+    this.#keyspaceCleaning = new KeyspaceCleaning({
+      keyspace: store.keyspace,
+      timers,
+      guarded,
+      commit: () => this.commits.commitNow(),
+    });
+    this.#autoCompaction =
+      settings.autoCompaction === null
+        ? null
+        : new AutoCompaction({
+            policy: settings.autoCompaction,
+            clock,
+            timers,
+            compact: (revision) => {
+              const request = etcdserverpb.encodeCompactionRequest({ revision });
+              proposer.proposeQuietly(RequestField.COMPACTION, request);
+            },
+            isLeader: () => leadership.isLeader,
+            revision: () => store.revision,
+            compactRevision: () => store.compactRevision,
+          });
+  }
+
+  start(): void {
+    this.#autoCompaction?.start();
+    this.compactions.wake();
+    this.#armPurge();
+  }
+
+  /** Stops everything except backend commits, which apply still needs until `stopCommits`. */
+  stop(): void {
+    this.#purgeTimer?.cancel();
+    this.#autoCompaction?.stop();
+    this.catchUp.stop();
+    this.compactions.stop();
+    this.#keyspaceCleaning.stop();
+    this.snapshots.stop();
+  }
+
+  stopCommits(): void {
+    this.commits.stop();
+  }
+
+  configurationChanged(index: number): void {
+    this.#confIndex = index;
+  }
+
+  /**
+   * Call after an apply batch. Entries up to `settledIndex` have been reported to raft as applied.
+   */
+  batchApplied(settledIndex: number): void {
+    this.snapshots.trimMemory(settledIndex);
+    this.commits.touch();
+    this.#keyspaceCleaning.wake();
+    if (this.#options.disk.store.watchHub.slowWatchersCount > 0) this.catchUp.wake();
+  }
+
+  /** Call after the leader's snapshot has replaced all local state. */
+  storeReplaced(snapshot: { readonly index: number; readonly term: number }): void {
+    this.#confIndex = snapshot.index;
+    this.snapshots.installed(snapshot);
+    this.compactions.wake();
+    this.catchUp.wake();
+  }
+
+  #armPurge(): void {
+    const { appliedLog, world, failure } = this.#options;
+    this.#purgeTimer = world.timers.after(PURGE_INTERVAL_MS, () => {
+      this.#armPurge();
+      failure.guard(() => this.snapshots.purge(appliedLog.retentions));
+    });
+  }
+
+  /** Records the duration of the backend's latest commit, once per commit. */
+  #observeCommits(): void {
+    const { disk, world } = this.#options;
+    const { commitsCount, lastCommitMs } = disk.backend;
+    if (commitsCount === this.#observedCommits) return;
+    this.#observedCommits = commitsCount;
+    world.metrics.backendCommitDuration.observe(lastCommitMs / 1000);
+  }
+
+  #confState(): raftpb.ConfState | null {
+    const stored = this.#options.disk.store.confState;
+    if (stored === null) return null;
+    return {
+      ...raftpb.createConfState(),
+      voters: [...stored.voters],
+      learners: [...stored.learners],
+    };
+  }
+}

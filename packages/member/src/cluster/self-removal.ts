@@ -1,0 +1,54 @@
+/**
+ * Stops a member that was removed from its cluster: once, and after a delay if peers still need it.
+ */
+
+import type { TimerHandle, Timers } from "@kvorum/base";
+import { memberIdText } from "@kvorum/store";
+import type { Logger } from "@kvorum/telemetry";
+
+/** This member was permanently removed from the cluster. */
+export class MemberRemoved extends Error {
+  override readonly name = "MemberRemoved";
+
+  constructor() {
+    super("the member has been permanently removed from the cluster");
+  }
+}
+
+export class SelfRemoval {
+  readonly #options: {
+    readonly id: bigint;
+    readonly timers: Timers;
+    readonly logger: Logger;
+    readonly removed: (error: MemberRemoved) => void;
+  };
+  #timer: TimerHandle | null = null;
+  #hasStopped = false;
+
+  constructor(options: {
+    id: bigint;
+    timers: Timers;
+    logger: Logger;
+    removed: (error: MemberRemoved) => void;
+  }) {
+    this.#options = options;
+  }
+
+  /**
+   * Reports the removal after `delayMs`. Only the first call has an effect, and none after `stop`.
+   */
+  leave(delayMs: number): void {
+    if (this.#timer !== null || this.#hasStopped) return;
+    const { id, timers, logger, removed } = this.#options;
+    this.#timer = timers.after(delayMs, () => {
+      const error = new MemberRemoved();
+      logger.warn(error.message, { "local-member-id": memberIdText(id) });
+      removed(error);
+    });
+  }
+
+  stop(): void {
+    this.#hasStopped = true;
+    this.#timer?.cancel();
+  }
+}

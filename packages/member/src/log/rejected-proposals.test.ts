@@ -1,0 +1,56 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { raftpb } from "@kvorum/proto";
+import { MessageType } from "@kvorum/raft";
+import { encodeKeyspaceRequest, RequestField, wrapRequest } from "@kvorum/store";
+import { refusalOf, refusedIds } from "./rejected-proposals.ts";
+import { RequestIds, requestIdOf } from "./request-ids.ts";
+
+const leader = { id: 1n, term: 7 };
+
+function proposal(...entries: Partial<raftpb.Entry>[]): raftpb.Message {
+  const whole = entries.map((entry) => ({ ...raftpb.createEntry(), ...entry }));
+  return { ...raftpb.createMessage(), type: MessageType.MsgProp, from: 2n, entries: whole };
+}
+
+test("a refusal names the requests that a follower waits for, and nothing else", () => {
+  const ids = new RequestIds(0xabcdn, 1000);
+  const [first, second] = [ids.nextLow(), ids.nextLow()];
+  const put = (low: number): Partial<raftpb.Entry> => ({
+    Data: wrapRequest(RequestField.PUT, Uint8Array.of(10, 1, 65), ids, low, null),
+  });
+  const Type = raftpb.EntryType.EntryConfChange;
+  const rejection = refusalOf(
+    proposal(
+      put(first),
+      { Type, Data: Uint8Array.of(8, 1) },
+      { Data: Uint8Array.of(1) },
+      put(second),
+    ),
+    leader,
+  )!;
+  const { type, to, from, term, reject } = rejection;
+  assert.deepEqual([type, to, from, term, reject], [MessageType.MsgAppResp, 2n, 1n, 7, true]);
+  const received = raftpb.decodeMessage(raftpb.encodeMessage(rejection));
+  assert.deepEqual(
+    refusedIds(received).map((id) => Number(id & 0xffff_ffff_ffffn)),
+    [first, second],
+  );
+  assert.equal(refusalOf(proposal({ Type, Data: Uint8Array.of(8, 1) }), leader), null);
+  const id = requestIdOf({ prefix: ids.prefix, low: first });
+  const Data = encodeKeyspaceRequest(id, { method: "PUT", path: "/1/a" });
+  assert.deepEqual(refusedIds(refusalOf(proposal({ Data }), leader)!), [id], "the v2 API's");
+});
+
+test("answers to appends are no refusals of requests", () => {
+  const response = { ...raftpb.createMessage(), type: MessageType.MsgAppResp };
+  for (const message of [
+    response,
+    { ...response, reject: true },
+    { ...response, reject: true, context: new Uint8Array(0) },
+    { ...response, context: new Uint8Array(8) },
+    { ...response, type: MessageType.MsgHeartbeatResp, reject: true, context: new Uint8Array(8) },
+  ]) {
+    assert.deepEqual(refusedIds(message), []);
+  }
+});

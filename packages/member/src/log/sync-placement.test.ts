@@ -1,0 +1,26 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { FakeTime } from "@kvorum/base/testing";
+import { SYNC_ASIDE_MS } from "../common/limits.ts";
+import { SyncPlace } from "./sync-placement.ts";
+
+test("a slow disk is synced in the pool, until it is fast again", () => {
+  const place = new SyncPlace(new FakeTime());
+  const isInlineAfter = (durationMs: number): boolean => {
+    for (let i = 0; i < 100; i++) place.measured(durationMs, place.isInline);
+    return place.isInline;
+  };
+  assert.deepEqual([1, 5, 1].map(isInlineAfter), [true, false, true]);
+});
+
+test("a disk that is fast on average is synced in the pool for a while after it has held the loop", () => {
+  const time = new FakeTime();
+  const place = new SyncPlace(time);
+  place.measured(15, true);
+  time.advance(SYNC_ASIDE_MS - 1);
+  place.measured(15, false);
+  assert.equal(place.isInline, false);
+  time.advance(1);
+  place.measured(0.1, false);
+  assert.equal(place.isInline, true);
+});

@@ -1,0 +1,187 @@
+/**
+ * Dispatches raft events (an applied entry, a new leader, a replaced store) to the member's
+ * components. The loop calls the handlers in event order, and components are notified only from
+ * here.
+ */
+
+import { RequestError, raftpb } from "@kvorum/proto";
+import type { ApplyOutcome } from "@kvorum/store";
+import type { MemberMetrics } from "./common/member-metrics.ts";
+import { promoteLessor } from "./leases/lease-promotion.ts";
+import { goDuration } from "./log/apply-timing.ts";
+import type { EffectLoopEvents } from "./log/effect-loop.ts";
+import type { MemberParts } from "./parts.ts";
+
+/**
+ * How long a member keeps running after applying its own removal, so that peers learn of the
+ * commit.
+ */
+const REMOVAL_DELAY_MS = 1000;
+
+/** A WAL sync that takes longer is logged, as in etcd. */
+const SLOW_SYNC_MS = 1000;
+
+export class RaftEventHandler implements EffectLoopEvents {
+  readonly #parts: MemberParts;
+  readonly #metrics: MemberMetrics;
+
+  /** The last term in which this member was the leader. */
+  #ledTerm = -1;
+  /** The leader that was last logged, or 0 for none. */
+  #leaderId = 0n;
+
+  constructor(parts: MemberParts, metrics: MemberMetrics) {
+    this.#parts = parts;
+    this.#metrics = metrics;
+  }
+
+  // Entries ----------------------------------------------------------------------------------
+
+  applied(outcome: ApplyOutcome, entry: raftpb.Entry): void {
+    const { appliedLog, applyTiming, duties, leadership, logger, loop, upkeep } = this.#parts;
+    if (outcome.fault !== null) {
+      logger.warn("left out an entry of the log that no member writes", {
+        index: entry.Index,
+        reason: outcome.fault,
+      });
+    }
+    if (outcome.requestField !== 0) {
+      applyTiming.count(outcome.requestField, outcome.error === null);
+    }
+    appliedLog.applied(entry, outcome);
+    upkeep.snapshots.applied(entry.Index, entry.Term);
+    if (outcome.raiseNoSpace) duties.alarms.raiseNoSpace();
+    if (outcome.compaction !== null) upkeep.compactions.wake();
+    if (outcome.confChange !== null) this.#onConfChange(outcome, entry, outcome.confChange);
+    // A term's first entry is empty, but raft also replaces a rejected conf change with an empty
+    // entry.
+    const isEmpty = entry.Type === raftpb.EntryType.EntryNormal && entry.Data === null;
+    const isNews = entry.Term === loop.term && entry.Term !== this.#ledTerm;
+    if (!isEmpty || !isNews || !leadership.isLeader) return;
+    this.#ledTerm = entry.Term;
+    this.#onLeading();
+  }
+
+  batchApplied(durationMs: number): void {
+    const { applyTiming, duties, loop, loopHolds, upkeep } = this.#parts;
+    duties.version.follow();
+    applyTiming.finish(durationMs);
+    loopHolds.note("apply", durationMs);
+    upkeep.batchApplied(loop.settledIndex);
+  }
+
+  walSynced(durationMs: number, isInline: boolean): void {
+    const { logger, loopHolds, upkeep } = this.#parts;
+    this.#metrics.walFsyncDuration.observe(durationMs / 1000);
+    if (durationMs > SLOW_SYNC_MS) {
+      logger.warn("slow fdatasync", {
+        took: goDuration(durationMs),
+        "expected-duration": goDuration(SLOW_SYNC_MS),
+      });
+    }
+    if (isInline) loopHolds.note("wal_fsync", durationMs);
+    upkeep.snapshots.afterSync();
+  }
+
+  #onConfChange(outcome: ApplyOutcome, entry: raftpb.Entry, change: raftpb.ConfChange): void {
+    const { links, membership, upkeep } = this.#parts;
+    upkeep.configurationChanged(entry.Index);
+    if (outcome.error === null) links.changed(change.nodeId);
+    membership.applied(outcome);
+    this.#onMembersChanged();
+  }
+
+  #onMembersChanged(): void {
+    const { departure, duties, id, leadership, store } = this.#parts;
+    leadership.configurationChanged();
+    if (store.members.isRemoved(id)) departure.leave(REMOVAL_DELAY_MS);
+    duties.publication.check();
+  }
+
+  // Leaders ----------------------------------------------------------------------------------
+
+  leaderChanged(leaderId: bigint): void {
+    const { duties, leadership, leases, store, transfer } = this.#parts;
+    this.#logLeaderChange(leaderId);
+    const wasLeader = leadership.isLeader;
+    leadership.leaderChanged(leaderId);
+    if (wasLeader && !leadership.isLeader) store.lessor.demote();
+    transfer.leaderChanged(leaderId);
+    if (leaderId !== 0n) leases.leaderChanged();
+    duties.publication.check();
+  }
+
+  /** Uses etcd's text, which scripts and log alerts search for. */
+  #logLeaderChange(leaderId: bigint): void {
+    const { id, logger, node } = this.#parts;
+    const [from, to] = [this.#leaderId.toString(16), leaderId.toString(16)];
+    let change = `changed leader from ${from} to ${to}`;
+    if (leaderId === 0n) change = `lost leader ${from}`;
+    else if (this.#leaderId === 0n) change = `elected leader ${to}`;
+    this.#leaderId = leaderId;
+    logger.named("raft").info(`raft.node: ${id.toString(16)} ${change} at term ${node.term}`);
+  }
+
+  /** Called when the first entry of this leader's term is applied. It may now act as the leader. */
+  #onLeading(): void {
+    const { clock, duties, failure, jobs, settings, store } = this.#parts;
+    const { electionTimeoutMs } = settings;
+    const failed = failure.report;
+    promoteLessor({ lessor: store.lessor, jobs, clock, electionTimeoutMs, failed });
+    duties.leading();
+  }
+
+  /** After each tick and its effects. */
+  ticked(nowMs: number): void {
+    const { leadership, loop, node, outgoing, proposer, requestTimeoutMs, settings } = this.#parts;
+    loop.retryProposals();
+    if (!loop.isInLongEntry) {
+      const errorOf = (proposedMs: number) => leadership.timeoutError(proposedMs);
+      proposer.expire(nowMs - requestTimeoutMs, errorOf);
+    }
+    outgoing.releaseLog({
+      progress: () => node.status().progress,
+      neededFrom: loop.appliedIndex - settings.snapshotCatchUpEntries,
+    });
+  }
+
+  // Other members ----------------------------------------------------------------------------
+
+  send(messages: readonly raftpb.Message[]): void {
+    this.#parts.links.send(messages);
+  }
+
+  refused(requestIds: readonly bigint[]): void {
+    this.#parts.proposer.refused(requestIds);
+  }
+
+  mayChange(change: raftpb.ConfChange): boolean {
+    return this.#parts.membership.refusalOf(change) === null;
+  }
+
+  snapshotTaken(index: number): void {
+    this.#parts.upkeep.snapshots.superseded(index);
+  }
+
+  replacingStore(): void {
+    this.#metrics.snapshotApplyInProgress.set(1);
+    this.#parts.largeReads.replacingStore();
+    this.#parts.jobs.abortAll(new RequestError("Stopped"));
+  }
+
+  storeReplaced(snapshot: { readonly index: number; readonly term: number }): void {
+    const { duties, jobs, links, upkeep } = this.#parts;
+    this.#metrics.snapshotApplyInProgress.set(0);
+    // Abort jobs that started while the replacement was pending.
+    jobs.abortAll(new RequestError("Stopped"));
+    this.#parts.largeReads.storeReplaced();
+    upkeep.storeReplaced(snapshot);
+    links.replaced();
+    duties.publication.storeReplaced();
+    this.#onMembersChanged();
+  }
+
+  failed(error: unknown): void {
+    this.#parts.failure.report(error);
+  }
+}

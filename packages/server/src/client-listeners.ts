@@ -1,0 +1,62 @@
+/**
+ * Client listeners without a member, for a process that proxies clients to the members. They use
+ * the same ports, TLS settings and protocols as a member's.
+ */
+
+import { systemClock, systemTimers } from "@kvorum/http2";
+import { CachingResolver } from "@kvorum/names";
+import { HttpPeerRequests } from "@kvorum/peer";
+import type { Logger } from "@kvorum/telemetry";
+import type { ServerConfig } from "./config/server-config.ts";
+import type { ProtocolServers } from "./listeners/client-listener.ts";
+import { createListeners } from "./listeners/listeners.ts";
+import { createTls } from "./tls/create-tls.ts";
+
+export interface ClientListeners {
+  /** The client for requests to members. Uses the peer TLS settings. */
+  readonly peerRequests: HttpPeerRequests;
+  /** Starts serving, including connections accepted since the ports were bound. */
+  serve(servers: ProtocolServers): void;
+  /** Resolves when the ports have been released. */
+  close(): Promise<void>;
+}
+
+/**
+ * @param maxConnections - the limit across all clients.
+ * @throws if setting up TLS or binding a port fails.
+ */
+export async function openClientListeners(
+  config: ServerConfig,
+  logger: Logger,
+  { maxConnections }: { readonly maxConnections: number },
+): Promise<ClientListeners> {
+  const ports = { clock: systemClock, timers: systemTimers };
+  const tls = await createTls(config, logger, ports);
+  const { client, clientHttp } = createListeners(config, tls, maxConnections);
+  const listeners = [...client, ...clientHttp];
+  const close = async (): Promise<void> => {
+    await Promise.all(listeners.map((listener) => listener.close()));
+  };
+  try {
+    for (const listener of listeners) await listener.listen();
+  } catch (error) {
+    await close();
+    throw error;
+  }
+  const peerRequests = new HttpPeerRequests({
+    timers: ports.timers,
+    clusterId: () => null,
+    tls: tls.dialPeer,
+    names: new CachingResolver(ports),
+  });
+  return {
+    peerRequests,
+    serve: (servers) => {
+      for (const listener of listeners) listener.serve(servers);
+    },
+    close: async () => {
+      peerRequests.close();
+      await close();
+    },
+  };
+}

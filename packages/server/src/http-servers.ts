@@ -1,0 +1,150 @@
+/**
+ * Assembles a member's HTTP/1.1 services: the JSON gateway with its WebSockets, and the health,
+ * version, metrics and debug endpoints. Each kind of listener has a dedicated router. Listeners
+ * pass accepted sockets to the endpoints, so nothing here binds a port.
+ */
+
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Clock, Timers } from "@kvorum/base";
+import type { GrpcRoutes } from "@kvorum/http2";
+import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
+import type { ServerConfig } from "./config/server-config.ts";
+import { Gateway } from "./gateway/gateway.ts";
+import { GatewayWebSockets } from "./gateway/web-socket.ts";
+import type { AccessRules } from "./http/access-layer.ts";
+import { type ProcessView, respondDebugVars } from "./http/debug-vars.ts";
+import {
+  clientFrontend,
+  clientUpgrade,
+  type HttpHandler,
+  metricsFrontend,
+  peerFrontend,
+} from "./http/frontends.ts";
+import { HealthEndpoints } from "./http/health.ts";
+import { HttpEndpoint } from "./http/http-endpoint.ts";
+import { MAX_QUEUED_OUTPUT_BYTES } from "./http/limits.ts";
+import type { MemberProbe } from "./http/member-probe.ts";
+import { MetricsEndpoint } from "./http/metrics-endpoint.ts";
+import type { RouteHandler, RouteTable } from "./http/route-table.ts";
+import { respondVersion } from "./http/version-response.ts";
+import type { ServerMetrics } from "./metrics/families.ts";
+import { CallLog } from "./services/slow-calls.ts";
+
+/** The amount by which the gRPC receive limit exceeds --max-request-bytes. */
+const REQUEST_OVERHEAD_BYTES = 512 * 1024;
+
+export interface HttpEdgesOptions {
+  readonly config: Pick<
+    ServerConfig,
+    | "warningUnaryRequestDurationMs"
+    | "maxRequestBytes"
+    | "enableGrpcGateway"
+    | "hostWhitelist"
+    | "corsOrigins"
+    | "clientTls"
+  >;
+  readonly probe: MemberProbe;
+  readonly routes: GrpcRoutes;
+  readonly registry: MetricsRegistry;
+  readonly metrics: ServerMetrics;
+  readonly process: ProcessView;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly log: Logger;
+  /** Contains the routes of the v2 API and of extensions. The built-in routes are added to it. */
+  readonly httpRoutes: RouteTable;
+  /** The peer protocol's handler. Returns false if it does not handle the request. */
+  readonly peer: (request: IncomingMessage, response: ServerResponse) => boolean;
+  /** Called when a gateway call finishes. Used for latency histograms. */
+  readonly callEnded?: (path: string, status: number, durationMs: number) => void;
+  /**
+   * Called when a gRPC handler throws during a gateway call, which indicates a bug. By default the
+   * error is logged.
+   */
+  readonly handlerFailed?: (path: string, error: unknown) => void;
+}
+
+export interface HttpServers {
+  readonly client: HttpEndpoint;
+  readonly metrics: HttpEndpoint;
+  readonly peer: HttpEndpoint;
+  /** The client router, for requests that come over HTTP/2. */
+  readonly clientHandler: HttpHandler;
+  /** Null if the gateway is disabled. */
+  readonly gateway: Gateway | null;
+}
+
+export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
+  const { config, probe, log } = options;
+  const handlerFailed = (error: unknown): void => {
+    log.error("HTTP handler failed", { error: error instanceof Error ? error : String(error) });
+  };
+  const health = new HealthEndpoints(probe, options.metrics);
+  const metrics = new MetricsEndpoint(options.registry);
+  const access: AccessRules = {
+    hostWhitelist: config.hostWhitelist,
+    corsOrigins: config.corsOrigins,
+    refusesGatewayCertificates: config.clientTls.clientCertAuth && config.enableGrpcGateway,
+    isAuthEnabled: () => probe.isAuthEnabled(),
+  };
+  const gateway = config.enableGrpcGateway ? createGateway(options) : null;
+  const handleGateway: RouteHandler | null =
+    gateway === null ? null : (exchange, path) => gateway.handle(exchange, path);
+  const routes = options.httpRoutes;
+  routes.add("/version", (exchange) => respondVersion(exchange, probe));
+  routes.add("/metrics", (exchange) => metrics.respond(exchange));
+  routes.add("/debug/vars", (exchange) => respondDebugVars(exchange, probe, options.process));
+  if (handleGateway !== null) routes.add("/v3/", handleGateway);
+  const clientHandler = clientFrontend({ access, health, routes });
+  const upgrade =
+    gateway === null || handleGateway === null
+      ? null
+      : clientUpgrade(
+          access,
+          handleGateway,
+          new GatewayWebSockets({
+            maxMessageBytes: gateway.limits.maxJsonValueBytes,
+            maxQueuedOutputBytes: MAX_QUEUED_OUTPUT_BYTES,
+          }),
+        );
+  return {
+    client: new HttpEndpoint({ handler: clientHandler, upgrade, handlerFailed }),
+    metrics: new HttpEndpoint({
+      handler: metricsFrontend({ health, metrics }),
+      upgrade: null,
+      handlerFailed,
+    }),
+    peer: new HttpEndpoint({
+      handler: peerFrontend({ probe }),
+      direct: options.peer,
+      upgrade: null,
+      handlerFailed,
+    }),
+    clientHandler,
+    gateway,
+  };
+}
+
+function createGateway(options: HttpEdgesOptions): Gateway {
+  const { config, routes, clock, timers, log, callEnded } = options;
+  const calls = new CallLog(log, clock, config.warningUnaryRequestDurationMs);
+  return new Gateway({
+    routes,
+    limits: { maxReceiveMessageBytes: config.maxRequestBytes + REQUEST_OVERHEAD_BYTES },
+    clock,
+    timers,
+    observer: {
+      ...(callEnded === undefined ? {} : { callEnded }),
+      unaryCallEnded: (call) => {
+        if (call.durationMs > calls.overMs) calls.ended(call);
+      },
+      handlerFailed:
+        options.handlerFailed ??
+        ((path, error) =>
+          log.error("gRPC handler failed", {
+            path,
+            error: error instanceof Error ? error : String(error),
+          })),
+    },
+  });
+}

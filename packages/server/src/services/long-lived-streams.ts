@@ -1,0 +1,82 @@
+/**
+ * Tracks long-lived streams that only the client closes, such as watches and keep-alives. On
+ * shutdown the server closes them, so that it only has to wait for pending responses. The status
+ * code makes clients fail over to another member.
+ */
+
+import type { TimerHandle, Timers } from "@kvorum/base";
+import type { StreamCall } from "@kvorum/http2";
+import { RequestError } from "@kvorum/proto";
+
+/** How often closed streams are removed. */
+export const SWEEP_INTERVAL_MS = 5000;
+/** Below this number of tracked streams, adding one does not trigger an early sweep. */
+const MIN_SWEPT = 64;
+
+export class LongLivedStreams {
+  readonly #open = new Map<StreamCall, () => void>();
+  readonly #timers: Timers;
+  #timer: TimerHandle | null = null;
+  #sweepAt = MIN_SWEPT;
+  #isStopped = false;
+  #isClosed = false;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** The number of tracked streams, including closed ones that have not been swept yet. */
+  get size(): number {
+    return this.#open.size;
+  }
+
+  /** Tracks a stream. `ended` is called if this class closes it. */
+  add(call: StreamCall, ended: () => void): void {
+    if (this.#isStopped) {
+      end(call, ended);
+      return;
+    }
+    if (this.#open.size >= this.#sweepAt) this.#sweep();
+    this.#open.set(call, ended);
+    this.#arm();
+  }
+
+  /** Closes all tracked streams and any that are added later. */
+  stop(): void {
+    this.#isStopped = true;
+    this.close();
+    for (const [call, ended] of this.#open) if (call.isOpen) end(call, ended);
+    this.#open.clear();
+  }
+
+  /** Stops the sweep timer and leaves the streams open. */
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+    this.#timer = null;
+  }
+
+  #arm(): void {
+    if (this.#isClosed) return;
+    this.#timer ??= this.#timers.after(SWEEP_INTERVAL_MS, () => {
+      this.#timer = null;
+      this.#sweep();
+      if (this.#open.size > 0) this.#arm();
+    });
+  }
+
+  /**
+   * Removes closed streams. The next early sweep is at twice the remaining size, which amortizes
+   * the cost.
+   */
+  #sweep(): void {
+    for (const call of this.#open.keys()) if (!call.isOpen) this.#open.delete(call);
+    this.#sweepAt = Math.max(MIN_SWEPT, 2 * this.#open.size);
+  }
+}
+
+function end(call: StreamCall, ended: () => void): void {
+  const { status, message } = new RequestError("Stopped");
+  call.fail(status, message);
+  ended();
+}

@@ -1,0 +1,91 @@
+/**
+ * Sends a long listing, or an event with long values, as a response. It is rendered incrementally,
+ * and in full before the response starts, so that Content-Length is known. It is then sent as fast
+ * as the client reads.
+ */
+
+import type { Timers } from "@kvorum/base";
+import { RequestError } from "@kvorum/proto";
+import type { HttpExchange } from "../http/exchange.ts";
+import { OutputStall } from "../http/output-stall.ts";
+import { respondKeyError } from "./key-errors.ts";
+import { OUTPUT_STALL_MS } from "./limits.ts";
+import type { V2Member } from "./v2-member.ts";
+
+export interface ListingResponseOptions {
+  readonly jobs: V2Member["jobs"];
+  readonly timers: Timers;
+  /** The HTTP status. Defaults to 200. */
+  readonly status?: number;
+  /**
+   * Returns null if the response is short, or else a generator that has written all chunks by its
+   * last step.
+   */
+  readonly render: (write: (chunk: string) => void) => Generator<void, void> | null;
+  /** Returns the headers. Called once, at the point in time that the listing reflects. */
+  readonly headers: () => readonly (readonly [name: string, value: string])[];
+  /** Whether there is memory for the next chunk. If not, the request fails. Defaults to true. */
+  readonly admits?: (sizeBytes: number) => boolean;
+}
+
+/** Sends the response if it is long. Returns false without responding if it is short. */
+export function respondWithListing(
+  exchange: HttpExchange,
+  options: ListingResponseOptions,
+): boolean {
+  const chunks: string[] = [];
+  let sizeBytes = 0;
+  const write = (chunk: string): void => {
+    chunks.push(chunk);
+    sizeBytes += Buffer.byteLength(chunk);
+  };
+  const rendering = options.render((chunk) => {
+    if (options.admits?.(chunk.length) === false) throw new RequestError("MemoryExhausted");
+    write(chunk);
+  });
+  if (rendering === null) return false;
+  const headers = options.headers();
+  const cancel = options.jobs.run(
+    rendering,
+    () => {
+      write("\n");
+      for (const [name, value] of headers) exchange.setHeader(name, value);
+      exchange.setHeader("Content-Length", String(sizeBytes));
+      const { status = 200, timers } = options;
+      if (exchange.method === "HEAD") exchange.respond(status, "");
+      else send(exchange, chunks, { status, timers });
+    },
+    (error) => {
+      // The heap is full, or the member is stopping or installing a snapshot.
+      if (!(error instanceof RequestError)) throw error;
+      respondKeyError(exchange, error);
+    },
+  );
+  exchange.onGone(cancel);
+  return true;
+}
+
+function send(
+  exchange: HttpExchange,
+  chunks: string[],
+  { status, timers }: { readonly status: number; readonly timers: Timers },
+): void {
+  const stall = new OutputStall({ exchange, timers, limitMs: OUTPUT_STALL_MS });
+  // Reverse so that pop() releases each chunk once it is sent.
+  chunks.reverse();
+  const sendMore = (): void => {
+    for (let chunk = chunks.pop(); chunk !== undefined; chunk = chunks.pop()) {
+      const hasCapacity = exchange.write(chunk);
+      if (!hasCapacity) stall.watch();
+      if (!hasCapacity && chunks.length > 0) return;
+    }
+    exchange.end();
+  };
+  exchange.onDrain(() => {
+    stall.stop();
+    sendMore();
+  });
+  exchange.onGone(() => stall.stop());
+  exchange.begin(status);
+  sendMore();
+}

@@ -1,0 +1,58 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Scheduler, WorkQueue } from "@kvorum/base";
+import { ManualLoop } from "@kvorum/base/testing";
+import type { Keyspace, KeyspaceEvent } from "@kvorum/store";
+import type { HttpExchange } from "../http/exchange.ts";
+import { type Delivery, WatchResponse } from "./watch-response.ts";
+
+test("a long event is rendered in turns, and written whole before the next one", () => {
+  const log: string[] = [];
+  const loop = new ManualLoop();
+  const queue = new WorkQueue<Delivery>(new Scheduler(loop, 0), "events", (deliver) => deliver());
+  const exchange = {
+    onGone: () => {},
+    onDrain: () => {},
+    begin: () => {},
+    end: () => log.push("end"),
+    write: (text: string) => {
+      log.push(text);
+      return true;
+    },
+  } as Partial<HttpExchange> as HttpExchange;
+  function* rendering(): Generator<void, readonly string[]> {
+    log.push("step 1");
+    yield;
+    log.push("step 2");
+    yield;
+    return ["long ", "event"];
+  }
+  const long = {} as KeyspaceEvent;
+  const watch = new WatchResponse(exchange, {
+    path: "/1/a",
+    isRecursive: false,
+    isStream: true,
+    queue,
+    ended: () => {},
+    render: (event) => (event === long ? rendering() : ["short"]),
+  });
+  const keyspace = { watch: () => () => {} } as unknown as Keyspace;
+  watch.start(keyspace, 0, () => {});
+  watch.deliver(long);
+  watch.deliver({} as KeyspaceEvent);
+  while (!loop.isIdle) {
+    log.push("turn");
+    loop.iterate();
+  }
+  assert.deepEqual(log, [
+    "turn",
+    "step 1",
+    "turn",
+    "step 2",
+    "turn",
+    "long ",
+    "event",
+    "turn",
+    "short",
+  ]);
+});

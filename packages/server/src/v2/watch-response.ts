@@ -1,0 +1,101 @@
+/**
+ * The response to a v2 watch, which either streams indefinitely or ends after the first event.
+ * Headers are sent immediately. If a client does not read its events, the stream is closed, and the
+ * client must watch again from the index after the last one it saw.
+ */
+
+import type { WorkQueue } from "@kvorum/base";
+import type { ByteText, Keyspace, KeyspaceEvent, KeyspaceWatch } from "@kvorum/store";
+import type { HttpExchange } from "../http/exchange.ts";
+import { MAX_WAITING_EVENTS } from "./limits.ts";
+
+/** Performs one step of writing an event; returns true if more steps remain. */
+export type Delivery = () => boolean;
+
+export interface WatchResponseOptions {
+  readonly path: ByteText;
+  readonly isRecursive: boolean;
+  readonly isStream: boolean;
+  /** Renders an event as strings, incrementally if it is long. */
+  readonly render: (event: KeyspaceEvent) => readonly string[] | Generator<void, readonly string[]>;
+  /** Shared by all watchers, since one change can have ten thousand of them. */
+  readonly queue: WorkQueue<Delivery>;
+  readonly ended: () => void;
+}
+
+export class WatchResponse implements KeyspaceWatch {
+  readonly path: ByteText;
+  readonly isRecursive: boolean;
+  readonly isStream: boolean;
+  readonly #exchange: HttpExchange;
+  readonly #options: WatchResponseOptions;
+  /** Counts of events not yet written, and of events written while the client was not reading. */
+  #queuedCount = 0;
+  #waitingCount = 0;
+  #cancel: (() => void) | null = null;
+  #isOver = false;
+
+  constructor(exchange: HttpExchange, options: WatchResponseOptions) {
+    this.#exchange = exchange;
+    this.#options = options;
+    this.path = options.path;
+    this.isRecursive = options.isRecursive;
+    this.isStream = options.isStream;
+  }
+
+  /**
+   * @param setHeaders - called once the watch is certain to be accepted.
+   * @throws KeyspaceError indexCleared, in which case no response is sent.
+   */
+  start(keyspace: Keyspace, sinceIndex: number, setHeaders: () => void): void {
+    const cancel = keyspace.watch(this, sinceIndex);
+    this.#cancel = cancel;
+    setHeaders();
+    this.#exchange.onGone(() => this.end());
+    this.#exchange.respondsAfterHalfClose = false;
+    this.#exchange.onDrain(() => {
+      this.#waitingCount = 0;
+    });
+    this.#exchange.begin(200);
+  }
+
+  /**
+   * Queues an event. Replayed events arrive all together, so the queue limit applies only to live
+   * events.
+   */
+  deliver(event: KeyspaceEvent): void {
+    if (this.#cancel !== null && this.#queuedCount >= MAX_WAITING_EVENTS) {
+      this.end();
+      return;
+    }
+    this.#queuedCount++;
+    const { queue, render } = this.#options;
+    let rendering: ReturnType<typeof render> | undefined;
+    queue.push(() => {
+      rendering ??= this.#isOver ? [] : render(event);
+      const step =
+        "next" in rendering ? rendering.next() : { done: true as const, value: rendering };
+      if (step.done === true) this.#writeNow(step.value);
+      return step.done !== true;
+    });
+    queue.post();
+  }
+
+  /** Writes an event without yielding, so that the response cannot end in the middle of it. */
+  #writeNow(texts: readonly string[]): void {
+    this.#queuedCount--;
+    if (this.#isOver) return;
+    let hasCapacity = true;
+    for (const text of texts) hasCapacity = this.#exchange.write(text);
+    if (!this.isStream) this.end();
+    else if (!hasCapacity && ++this.#waitingCount > MAX_WAITING_EVENTS) this.end();
+  }
+
+  end(): void {
+    if (this.#isOver) return;
+    this.#isOver = true;
+    this.#cancel?.();
+    this.#exchange.end();
+    this.#options.ended();
+  }
+}

@@ -1,0 +1,46 @@
+/**
+ * Free-space checks for optional writes: copies of the live store and WAL preallocation. Neither
+ * may fill the disk, because the member stops when its own writes fail.
+ */
+
+import { dirname } from "node:path";
+import { StorageError } from "./errors.ts";
+import type { FileSystem } from "./file-system.ts";
+import { SPARE_DISK_BYTES } from "./limits.ts";
+
+interface PlannedCopy {
+  readonly path: string;
+  readonly sizeBytes: number;
+}
+
+export function hasCapacity(fileSystem: Pick<FileSystem, "freeBytes">, copy: PlannedCopy): boolean {
+  const freeBytes = fileSystem.freeBytes?.(dirname(copy.path)) ?? Number.POSITIVE_INFINITY;
+  return freeBytes >= copy.sizeBytes + SPARE_DISK_BYTES;
+}
+
+/**
+ * Bytes that may be preallocated in a directory: half the free space, since the store needs as much
+ * as the WAL.
+ */
+export function reservableBytes(
+  fileSystem: Pick<FileSystem, "freeBytes">,
+  directory: string,
+): number {
+  return Math.floor((fileSystem.freeBytes?.(directory) ?? Number.POSITIVE_INFINITY) / 2);
+}
+
+/** @throws StorageError `write-failed` with ENOSPC */
+export function requireFreeSpace(
+  fileSystem: Pick<FileSystem, "freeBytes">,
+  copy: PlannedCopy,
+): void {
+  if (hasCapacity(fileSystem, copy)) return;
+  throw new StorageError("write-failed", {
+    action: "create",
+    path: copy.path,
+    cause: new Error(
+      `no space left on device for ${copy.sizeBytes} bytes and the ${SPARE_DISK_BYTES} that stay free`,
+    ),
+    systemCode: "ENOSPC",
+  });
+}

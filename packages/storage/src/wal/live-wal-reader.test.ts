@@ -1,0 +1,30 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { CorruptionError } from "@kvorum/base";
+import { MemoryFileSystem } from "../memory-file-system.ts";
+import { lastIndexOfRunningLog } from "./live-wal-reader.ts";
+import { Wal } from "./wal.ts";
+
+const directory = "/wal";
+
+test("the end of a log is found while its member holds it", () => {
+  const fileSystem = new MemoryFileSystem();
+  const metadata = new Uint8Array([8, 1, 16, 2]);
+  const wal = Wal.create({ fileSystem, directory, metadata, segmentBytes: 4096 });
+  const at = { fileSystem, directory };
+  assert.equal(lastIndexOfRunningLog(at), 0);
+  for (let index = 1; index <= 200; index++) {
+    const entry = { Type: 0, Term: 1, Index: index, Data: new Uint8Array(100) };
+    wal.append({ entries: [entry], hardState: null });
+    wal.sync();
+    assert.equal(lastIndexOfRunningLog(at), index);
+  }
+  assert.ok(fileSystem.list(directory).length > 1);
+  wal.close();
+});
+
+test("a log that is damaged for good is not waited for", () => {
+  const fileSystem = new MemoryFileSystem();
+  fileSystem.makeDirectory(directory);
+  assert.throws(() => lastIndexOfRunningLog({ fileSystem, directory }), CorruptionError);
+});

@@ -1,0 +1,96 @@
+/**
+ * A growable buffer for building response bodies. It is reused across responses, so a page of
+ * records costs one copy of its bytes and no list of chunks.
+ */
+
+import { EMPTY_BYTES } from "@kvorum/base";
+import { int64Size } from "@kvorum/proto";
+import type { ByteSlab } from "./byte-slab.ts";
+import { RESPONSE_COPY_BYTES } from "./limits.ts";
+import { type RecordFields, recordSize, writeRecordAt } from "./record.ts";
+import { copyBytes, writeCounter } from "./varint.ts";
+
+const FIRST_BYTES = 4096;
+
+export class ResponseWriter {
+  #bytes: Uint8Array = new Uint8Array(FIRST_BYTES);
+  #position = 0;
+  readonly #slab: ByteSlab;
+
+  constructor(slab: ByteSlab) {
+    this.#slab = slab;
+  }
+
+  /** Bytes written since the last `finish`. */
+  get position(): number {
+    return this.#position;
+  }
+
+  /** Writes a length-delimited field with the one-byte tag `tag`. */
+  field(tag: number, content: Uint8Array): void {
+    const length = content.length;
+    this.reserve(length + 6);
+    const bytes = this.#bytes;
+    bytes[this.#position++] = tag;
+    const position = writeCounter(bytes, this.#position, length);
+    this.#position = copyBytes(bytes, position, content, 0, length);
+  }
+
+  /** Writes bytes that are already encoded. */
+  raw(content: Uint8Array): void {
+    this.reserve(content.length);
+    this.#position = copyBytes(this.#bytes, this.#position, content, 0, content.length);
+  }
+
+  /** Encodes a record and writes it as a length-delimited field. */
+  record(tag: number, fields: RecordFields): void {
+    const size = recordSize(fields);
+    this.reserve(size + 6);
+    this.#bytes[this.#position++] = tag;
+    const position = writeCounter(this.#bytes, this.#position, size);
+    this.#position = writeRecordAt(fields, this.#bytes, position);
+  }
+
+  /** Writes a counter field. Zero is omitted, as in proto3. */
+  counter(tag: number, value: number): void {
+    if (value === 0) return;
+    this.reserve(1 + int64Size(value));
+    this.#bytes[this.#position++] = tag;
+    this.#position = writeCounter(this.#bytes, this.#position, value);
+  }
+
+  bool(tag: number, value: boolean): void {
+    if (value) this.counter(tag, 1);
+  }
+
+  /** Returns the written bytes, which the writer will not overwrite, and resets the writer. */
+  finish(): Uint8Array {
+    const length = this.#position;
+    if (length === 0) return EMPTY_BYTES;
+    this.#position = 0;
+    if (length > RESPONSE_COPY_BYTES) {
+      const whole = this.#bytes.subarray(0, length);
+      this.#bytes = new Uint8Array(FIRST_BYTES);
+      return whole;
+    }
+    const body = this.#slab.take(length);
+    body.set(this.#bytes.subarray(0, length));
+    return body;
+  }
+
+  /** Discards the written bytes after a failure. */
+  reset(): void {
+    this.#position = 0;
+  }
+
+  /**
+   * Ensures capacity for `count` more bytes with a single allocation instead of repeated doubling.
+   */
+  reserve(count: number): void {
+    const needed = this.#position + count;
+    if (needed <= this.#bytes.length) return;
+    const grown = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
+    grown.set(this.#bytes.subarray(0, this.#position));
+    this.#bytes = grown;
+  }
+}

@@ -1,0 +1,51 @@
+/** Result types of the store: the response to a request and the outcome of a log entry. */
+
+import type { RequestError, raftpb } from "@kvorum/proto";
+import type { KeyspaceOutcome } from "./keyspace-v2/keyspace-request.ts";
+
+/**
+ * The response to one request.
+ *
+ * `body` is the encoded response message without its header (field 1), which the server prepends.
+ * The response is immutable and may be retained.
+ */
+export interface StoreResponse {
+  /** header.revision, or 0 if the header has none. */
+  readonly revision: number;
+  readonly body: Uint8Array;
+}
+
+/** The result of applying one log entry. */
+export interface ApplyOutcome {
+  /** The entry's request type (RequestField, AuthField), or 0 if it was not parsed. */
+  readonly requestField: number;
+  /** Id that a local caller may wait for; 0n for an empty entry. For a ConfChange, its id. */
+  readonly requestId: bigint;
+  /** Null for replays, empty entries, conf changes and failures. */
+  readonly response: StoreResponse | null;
+  /**
+   * Set if the request failed. The state is unchanged, except for NoSpace with `raiseNoSpace` set.
+   */
+  readonly error: RequestError | null;
+  /**
+   * For ConfChange entries, the change to pass to raft. A rejected change (`error` is set) has node
+   * id 0, so that raft accepts conf changes again without changing the configuration.
+   */
+  readonly confChange: raftpb.ConfChange | null;
+  /** The write went over the quota: the member must propose the NOSPACE alarm for itself. */
+  readonly raiseNoSpace: boolean;
+  /** The requested compaction, even if its revision is already compacted or in the future. */
+  readonly compaction: CompactionRequested | null;
+  /** The result of a v2 API request; null for other requests. */
+  readonly keyspace: KeyspaceOutcome;
+  /** The reason a committed entry was skipped. No member writes such entries. */
+  readonly fault: string | null;
+  /** The entry was skipped as already contained in the backend (index <= consistent index). */
+  readonly isReplay: boolean;
+}
+
+export interface CompactionRequested {
+  readonly revision: number;
+  /** Whether to respond only after the background deletion is committed. */
+  readonly isPhysical: boolean;
+}
