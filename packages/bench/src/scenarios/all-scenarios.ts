@@ -8,6 +8,7 @@ import { kubeApiserverScenario } from "./kube-apiserver.ts";
 import { kubernetesMixScenario } from "./kubernetes-mix.ts";
 import { largeReadScenarios } from "./large-reads.ts";
 import { longWorkScenario } from "./long-work.ts";
+import { plainApiScenarios } from "./plain-api.ts";
 import type { Scenario } from "./scenario.ts";
 import { startScenario } from "./start.ts";
 import { tlsStormScenario } from "./tls-storm.ts";
@@ -20,6 +21,7 @@ export const allScenarios: readonly Scenario[] = [
   ...largeReadScenarios,
   longWorkScenario,
   growthScenario,
+  ...plainApiScenarios,
   tlsStormScenario,
   kubernetesMixScenario,
   kubeApiserverScenario,
