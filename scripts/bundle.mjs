@@ -23,6 +23,7 @@ import { createRequire } from "node:module";
 import { join, relative, resolve } from "node:path";
 import { build } from "esbuild";
 import { bundleClient } from "./bundle-client.mjs";
+import { bundleConsole, consoleSource } from "./bundle-console.mjs";
 import { bundleLibraries, libraryNames, writeLibraryDeclarations } from "./bundle-libraries.mjs";
 import { BUNDLE_URL, commit, commonOptions, readScript, root, target } from "./bundle-options.mjs";
 import { sourceTable } from "./bundle-source-table.mjs";
@@ -91,6 +92,10 @@ function isStale() {
   const inputs = [
     ...readdirSync(join(root, "scripts")).map((name) => join("scripts", name)),
     ...readdirSync(join(root, "packages")).map((name) => `packages/${name}/dist/.tsbuildinfo`),
+    // tsc does not see the console's stylesheets.
+    ...readdirSync(consoleSource, { recursive: true }).map(
+      (name) => `packages/console/src/${name}`,
+    ),
   ];
   return inputs.some(
     (path) => statSync(join(root, path), { throwIfNoEntry: false })?.mtimeMs > oldestMs,
@@ -148,7 +153,7 @@ if (isStale()) {
   writeFileSync(stamp, "incomplete\n");
   const startMs = statSync(stamp).mtimeMs;
   writeLibraryDeclarations();
-  await Promise.all([bundleCommands(), bundleLibraries(), bundleClient()]);
+  await Promise.all([bundleCommands(), bundleLibraries(), bundleClient(), bundleConsole()]);
   removeOutputsBefore(startMs);
   writeFileSync(stamp, `${commit}\n`);
 }

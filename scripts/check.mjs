@@ -111,6 +111,8 @@ const layers = {
       ...["command-line", "etcdctl", "etcdutl", "extensions"],
     ],
   },
+  // Runs in a browser. Its dependencies are compiled into the assets.
+  console: { pure: false, browser: true, imports: [] },
   testkit: { pure: false, imports: ["base", "net", "proto", "http2", "client", "storage"] },
   bench: { pure: false, imports: ["base", "proto", "http2", "client", "testkit"] },
   sim: {
@@ -182,7 +184,7 @@ function sourceFiles(directory) {
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);
     if (entry.isDirectory()) return sourceFiles(path);
-    return /\.ts$/.test(entry.name) ? [path] : [];
+    return /\.tsx?$/.test(entry.name) ? [path] : [];
   });
 }
 
@@ -229,7 +231,7 @@ for (const name of readdirSync(join(root, "packages"))) {
   const declaredDev = new Set(Object.keys(manifest.devDependencies ?? {}));
   if (!existsSync(join(folder, "README.md"))) report(folder, "no README.md");
   for (const [dependency, version] of Object.entries(dependenciesOf(manifest))) {
-    const isOutside = !dependency.startsWith("@kvorum/") && !testOnly.has(name);
+    const isOutside = !dependency.startsWith("@kvorum/") && !testOnly.has(name) && !layer.browser;
     if (isOutside && published[dependency] !== version) {
       report(join(root, "package.json"), `lacks ${dependency} ${version} of packages/${name}`);
     }
@@ -280,6 +282,9 @@ for (const name of readdirSync(join(root, "packages"))) {
       if (!known && !rootDev && packageName !== manifest.name) {
         report(file, `${packageName} is not declared in package.json`);
       }
+    }
+    if (layer.browser && !test && /"node:|\bBuffer\b|\bprocess\./.test(text)) {
+      report(file, "browser code uses Node.js");
     }
     if (pure) {
       for (const [pattern, what] of bannedInPure) {

@@ -2,22 +2,13 @@
 // if a dependency has a script that the user has not approved. The scripts of lmdb and koffi only check
 // for a prebuilt binary, so the package depends on those binaries directly.
 
-import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { installed, licenseOf, manifestOf } from "../licenses.mjs";
 import { root } from "../setup.mjs";
-
-const installed = (name, ...path) => join(root, "node_modules", name, ...path);
-const manifestOf = (name) => JSON.parse(readFileSync(installed(name, "package.json"), "utf8"));
 
 /** The packages whose code lmdb brings into the bundles. */
 const LMDB_SOURCES = ["lmdb", "@harperfast/extended-iterable", "ordered-binary", "weak-lru-cache"];
-
-function licenseOf(name) {
-  const file = readdirSync(installed(name)).find((one) => /^licen[cs]e/i.test(one));
-  const text = file === undefined ? "" : readFileSync(installed(name, file), "utf8");
-  const { version, license } = manifestOf(name);
-  return `${name} ${version} (${license})\n\n${text}`;
-}
 
 /** The bundles contain lmdb's JavaScript (scripts/bundle-addons.mjs), so only its binaries remain. */
 function replaceLmdb(manifest, stage) {

@@ -2,6 +2,7 @@
 
 import type { Extension } from "@kvorum/server/extension";
 import { catalog } from "./catalog/extension.ts";
+import { webConsole } from "./console/extension.ts";
 import { example } from "./example/extension.ts";
 import { plainApi } from "./plain-api/extension.ts";
 import { pprof } from "./pprof/extension.ts";
@@ -13,5 +14,6 @@ export const extensions: readonly Extension[] = [
   pprof,
   plainApi,
   catalog,
+  webConsole,
   example,
 ];

@@ -1,6 +1,6 @@
 import { type ExtensionSettings, flag, type ServerConfig } from "@kvorum/server/extension";
 
-const GROUP = "Plain HTTP API and console";
+export const GROUP = "Plain HTTP API and console";
 
 // biome-ignore format: one line per flag
 export const flags = {

@@ -1,0 +1,29 @@
+/** The plain API's JSON, in which bytes that are not UTF-8 use a field with the suffix `Base64`. */
+
+import { fromBase64, isUtf8, toBase64 } from "../text/bytes.ts";
+
+const BASE64_FIELD = /^(key|value|from|to|prefix|prefixes|name)Base64$/;
+
+/** Parses a response, and folds each `keyBase64`, `valueBase64` and so on into its plain field. */
+export function parseJson<Result>(text: string): Result {
+  return JSON.parse(text, text.includes('Base64"') ? foldBase64 : undefined);
+}
+
+function foldBase64(_name: string, value: unknown): unknown {
+  if (typeof value !== "object" || value === null) return value;
+  const object = value as { [name: string]: unknown };
+  for (const [field, encoded] of Object.entries(object)) {
+    const name = BASE64_FIELD.exec(field)?.[1];
+    if (name === undefined) continue;
+    object[name] = Array.isArray(encoded)
+      ? [...(object[name] as string[]), ...encoded.map(fromBase64)]
+      : fromBase64(encoded as string);
+    delete object[field];
+  }
+  return object;
+}
+
+/** Returns `{ [name]: text }`, or `{ [name + "Base64"]: ... }` if the bytes are not UTF-8. */
+export function bytesField(name: string, text: string): { [name: string]: string } {
+  return isUtf8(text) ? { [name]: text } : { [`${name}Base64`]: toBase64(text) };
+}

@@ -1,0 +1,65 @@
+/** A failed request: an RFC 9457 problem document, or a network error in the same shape. */
+
+export interface ProblemDocument {
+  readonly code: string;
+  readonly title: string;
+  /** 0 if there was no response. */
+  readonly status: number;
+  readonly detail?: string;
+  readonly outcome?: "did not happen" | "may have happened";
+  readonly [member: string]: unknown;
+}
+
+export class Problem extends Error {
+  override readonly name = "Problem";
+  readonly document: ProblemDocument;
+  readonly code: string;
+  readonly status: number;
+
+  constructor(document: ProblemDocument) {
+    super(document.detail ?? document.title);
+    this.document = document;
+    this.code = document.code;
+    this.status = document.status;
+  }
+
+  /** Whether the same request may succeed later. */
+  get isTransient(): boolean {
+    return [0, 429, 502, 503, 504].includes(this.status);
+  }
+
+  get mayHaveHappened(): boolean {
+    return this.document.outcome === "may have happened";
+  }
+}
+
+export function isProblem(error: unknown, ...codes: readonly string[]): error is Problem {
+  return error instanceof Problem && codes.includes(error.code);
+}
+
+const unknownOutcome = (isRead: boolean) => (isRead ? "did not happen" : "may have happened");
+
+export function networkProblem(isRead: boolean): Problem {
+  return new Problem({
+    code: "Unreachable",
+    status: 0,
+    title: "Cannot reach the member",
+    detail: "Check that it is running, or open the console on another member.",
+    outcome: unknownOutcome(isRead),
+  });
+}
+
+/** Also accepts the error page of a reverse proxy. */
+export async function problemOf(response: Response, isRead: boolean): Promise<Problem> {
+  const { status, headers } = response;
+  if (headers.get("Content-Type") === "application/problem+json") {
+    return new Problem(await response.json());
+  }
+  return new Problem({
+    code: "Http",
+    status,
+    title: `The request failed with status ${status}`,
+    detail: (await response.text()).slice(0, 300),
+    outcome: unknownOutcome(isRead || status < 500),
+  });
+}

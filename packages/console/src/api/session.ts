@@ -1,0 +1,51 @@
+/** The signed-in user and their permissions. */
+
+import { signal } from "@preact/signals";
+import { compareKeys, prefixEnd } from "../text/bytes.ts";
+import { call, get } from "./client.ts";
+import { setToken } from "./credentials.ts";
+import type { Me } from "./types.ts";
+
+/** Null until the first response. Pages are rendered only after that, and use `me()`. */
+export const session = signal<Me | null>(null);
+
+/** A component that calls this is rendered again when the user's permissions change. */
+export const me = (): Me => session.value!;
+
+/** Whether the user may change members, users and other cluster settings through this member. */
+export const canAdminister = (): boolean => me().isRoot && !me().readOnly;
+
+/** Call this after a change to auth, users or roles. The shell also calls it periodically. */
+export async function refreshSession(): Promise<void> {
+  const current = await get<Me>("me");
+  if (JSON.stringify(current) !== JSON.stringify(session.peek())) session.value = current;
+}
+
+export async function signIn(user: string, password: string): Promise<void> {
+  const json = { user, password };
+  const { token } = await call<{ token: string }>("POST", "login", { json, isAnonymous: true });
+  setToken(token);
+  await refreshSession();
+}
+
+/** Reloading discards the token, and everything that was read with it. */
+export const signOut = (): void => location.reload();
+
+/** These checks only hide controls. The member enforces the permissions. */
+export const canWrite = (key: string): boolean => canWriteRange(key, `${key}\0`);
+export const canWriteAny = (): boolean =>
+  !me().readOnly && (me().isRoot || me().permissions.some(({ write }) => write));
+export const canWritePrefix = (prefix: string): boolean =>
+  canWriteRange(prefix || "\0", prefixEnd(prefix));
+
+function canWriteRange(start: string, end: string | undefined): boolean {
+  const { readOnly, isRoot, permissions } = me();
+  if (readOnly || isRoot) return !readOnly;
+  const writable = permissions.filter(({ write }) => write);
+  for (const { from, to } of writable.sort((a, b) => compareKeys(a.from, b.from))) {
+    if (compareKeys(from, start) > 0) return false;
+    if (to === undefined || (end !== undefined && compareKeys(to, end) >= 0)) return true;
+    if (compareKeys(to, start) > 0) start = to;
+  }
+  return false;
+}

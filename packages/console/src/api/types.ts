@@ -1,0 +1,45 @@
+/** The documents of the plain API. Keys and values are strings as described in text/bytes.ts. */
+
+export interface Entry {
+  readonly key: string;
+  /** Absent if the request had `values=false` or `maxValueBytes`. `size` is then set. */
+  readonly value?: string;
+  readonly size?: number;
+  readonly revision: number;
+  readonly createRevision: number;
+  readonly version: number;
+  readonly lease: string | null;
+  /** The seconds left on the lease. Only set when one key is read. */
+  readonly ttl?: number;
+}
+
+export type Change = (
+  | ({ readonly type: "put" } & Entry)
+  | { readonly type: "delete"; readonly key: string; readonly revision: number }
+) & { readonly previous?: Entry | null };
+
+export interface RangePage {
+  readonly revision: number;
+  readonly entries: readonly Entry[];
+  readonly prefixes: readonly string[];
+  readonly cursor: string | null;
+  readonly count?: number;
+}
+
+export interface Permission {
+  readonly read: boolean;
+  readonly write: boolean;
+  readonly from: string;
+  /** Exclusive. Absent if the range is unbounded. */
+  readonly to?: string;
+}
+
+export interface Me {
+  readonly authEnabled: boolean;
+  readonly readOnly: boolean;
+  readonly user: string | null;
+  /** Also true while auth is off. */
+  readonly isRoot: boolean;
+  readonly roles: readonly string[];
+  readonly permissions: readonly Permission[];
+}

@@ -1,0 +1,86 @@
+/** Follows GET /watch. It uses fetch, because EventSource cannot send a token. */
+
+import { createParser, type EventSourceMessage } from "eventsource-parser";
+import type { Query } from "../text/bytes.ts";
+import { request, sleep } from "./client.ts";
+import { parseJson } from "./json.ts";
+import { networkProblem, Problem } from "./problem.ts";
+import type { Change, Entry } from "./types.ts";
+
+const RECONNECT_DELAY_MS = 1000;
+
+export interface WatchHandlers {
+  /** Receives each revision once, complete and in order, also across reconnections. */
+  onChanges(changes: readonly Change[], revision: number): void;
+  /** With `snapshot: true`, receives all entries. They replace any earlier state. */
+  onSnapshot?(entries: readonly Entry[], revision: number): void;
+  onConnection?(isConnected: boolean): void;
+}
+
+/**
+ * Resumes after transient failures, and resolves when `signal` is aborted. Browsers allow six
+ * connections per origin, so a page should hold at most one watch.
+ * @throws Problem if the watch cannot continue, for example after a compaction.
+ */
+export async function watch(
+  query: Query,
+  handlers: WatchHandlers,
+  signal: AbortSignal,
+): Promise<void> {
+  const position = { id: "" };
+  while (!signal.aborted) {
+    try {
+      const headers = position.id === "" ? {} : { "Last-Event-ID": position.id };
+      const response = await request("GET", "watch", { query, headers, signal, retries: false });
+      await readEvents(response, eventHandler(handlers, position));
+    } catch (error) {
+      if (signal.aborted) return;
+      // After a 401 in the stream, the next request prompts for a sign-in.
+      if (!(error instanceof Problem && (error.isTransient || error.status === 401))) throw error;
+    }
+    handlers.onConnection?.(false);
+    await sleep(RECONNECT_DELAY_MS, signal);
+  }
+}
+
+async function readEvents(response: Response, onEvent: (event: EventSourceMessage) => void) {
+  const parser = createParser({ onEvent });
+  const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
+  for (;;) {
+    const { done, value } = await reader.read().catch(() => {
+      throw networkProblem(true);
+    });
+    if (done) return;
+    parser.feed(value);
+  }
+}
+
+interface EventData {
+  readonly revision: number;
+  readonly more?: boolean;
+  readonly changes: Change[];
+  readonly entries: Entry[];
+}
+
+/** Handles one connection. The parts of an unfinished revision or snapshot are dropped with it. */
+function eventHandler(handlers: WatchHandlers, position: { id: string }) {
+  let parts: Change[][] = [];
+  let snapshot: Entry[][] | null = null;
+  return ({ event, data, id }: EventSourceMessage): void => {
+    if (event === "problem") throw new Problem(JSON.parse(data));
+    const { revision, more, changes, entries } = parseJson<EventData>(data);
+    position.id = id ?? position.id;
+    if (event === "reset") snapshot = [];
+    if (event === "entries") snapshot?.push(entries);
+    if (event === "ready") {
+      if (snapshot !== null) handlers.onSnapshot?.(snapshot.flat(), revision);
+      snapshot = null;
+      handlers.onConnection?.(true);
+    }
+    if (event !== "change") return;
+    parts.push(changes);
+    if (more) return;
+    handlers.onChanges(parts.flat(), revision);
+    parts = [];
+  };
+}

@@ -1,0 +1,28 @@
+/** The pages of the console, in the order of the navigation. The first visible one is the start page. */
+
+import type { IconNode } from "lucide";
+import * as icons from "lucide";
+import type { ComponentType } from "preact";
+
+export const GROUPS = ["Cluster", "Data", "Operations"] as const;
+
+export interface PageDefinition {
+  /** The last segment of the page's URL. */
+  readonly id: string;
+  readonly title: string;
+  readonly group: (typeof GROUPS)[number];
+  readonly icon: IconNode;
+  /** Hides the page from users without the root role. */
+  readonly needsRoot?: boolean;
+  load(): Promise<{ Page: ComponentType }>;
+}
+
+// biome-ignore format: one line per page
+export const pages: readonly PageDefinition[] = [
+  // Cluster
+
+  // Data
+  { id: "keys", title: "Keys", group: "Data", icon: icons.FolderTree, load: () => import("./keys/page.tsx") },
+
+  // Operations
+];

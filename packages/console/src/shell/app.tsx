@@ -1,0 +1,86 @@
+import "./shell.css";
+import { Menu as MenuIcon, Search } from "lucide";
+import { useEffect, useState } from "preact/hooks";
+import { needsSignIn } from "../api/credentials.ts";
+import { useResource } from "../api/hooks.ts";
+import { me, refreshSession, session } from "../api/session.ts";
+import { route } from "../navigation/router.ts";
+import { Button } from "../ui/button.tsx";
+import { DialogHost, useModal } from "../ui/dialog.tsx";
+import { Loaded, Notice } from "../ui/states.tsx";
+import { ToastHost } from "../ui/toast.tsx";
+import { useConnection } from "./connection.ts";
+import { CurrentPage } from "./current-page.tsx";
+import { openPalette, useShortcuts } from "./palette.tsx";
+import { Brand, Sidebar, type SidebarProps } from "./sidebar.tsx";
+import { SignIn } from "./sign-in.tsx";
+
+export function App() {
+  const start = useResource(refreshSession, []);
+  return (
+    <>
+      {session.value !== null && <Frame />}
+      {session.value === null && !needsSignIn.value && (
+        <main class="page">
+          <Loaded resource={start}>{() => null}</Loaded>
+        </main>
+      )}
+      {/* The page stays mounted, so that an expired token does not discard unsaved input. */}
+      {needsSignIn.value && <SignIn />}
+    </>
+  );
+}
+
+function Frame() {
+  const connection = useConnection();
+  const [isDrawerOpen, setDrawerOpen] = useState(false);
+  useEffect(() => setDrawerOpen(false), [route.value]);
+  useShortcuts();
+  return (
+    <div class="frame">
+      <a class="skip-link" href="#main">
+        Skip to content
+      </a>
+      <header class="top-bar phone-only">
+        <Button variant="ghost" icon={MenuIcon} label="Menu" onClick={() => setDrawerOpen(true)} />
+        <Brand />
+        <Button variant="ghost" icon={Search} label="Search" onClick={openPalette} />
+      </header>
+      <div class="sidebar-slot wide-only">
+        <Sidebar connection={connection} />
+      </div>
+      {isDrawerOpen && <Drawer connection={connection} onClose={() => setDrawerOpen(false)} />}
+      <main id="main" tabIndex={-1}>
+        <div class="page">
+          {connection === "unreachable" && (
+            <Notice tone="danger" title="Cannot reach this member">
+              The data below may be out of date. The console reconnects automatically.
+            </Notice>
+          )}
+          {connection === "no leader" && (
+            <Notice tone="warning" title="This member has no leader">
+              Reads and writes fail until a majority of the members is connected.
+            </Notice>
+          )}
+          <CurrentPage key={me().user} />
+        </div>
+      </main>
+      <DialogHost />
+      <ToastHost />
+    </div>
+  );
+}
+
+function Drawer({ connection, onClose }: SidebarProps & { onClose(): void }) {
+  return (
+    // biome-ignore lint/a11y/useKeyWithClickEvents: Escape also closes the dialog
+    <dialog
+      class="drawer"
+      aria-label="Menu"
+      {...useModal(onClose)}
+      onClick={(event) => event.target === event.currentTarget && onClose()}
+    >
+      <Sidebar connection={connection} />
+    </dialog>
+  );
+}

@@ -1,0 +1,55 @@
+import { useState } from "preact/hooks";
+import { useAction } from "../api/hooks.ts";
+import { session, signIn, signOut } from "../api/session.ts";
+import { Button } from "../ui/button.tsx";
+import { useModal } from "../ui/dialog.tsx";
+import { TextField } from "../ui/fields.tsx";
+import { ErrorState } from "../ui/states.tsx";
+import { Brand } from "./sidebar.tsx";
+
+export function SignIn() {
+  // Pending requests are retried after the sign-in, so an expired session must keep its user.
+  const expiredUser = session.value?.user ?? null;
+  const [user, setUser] = useState(expiredUser ?? "");
+  const [password, setPassword] = useState("");
+  const { run, isPending, error } = useAction(() => signIn(user, password));
+  const submit = (event: Event) => {
+    event.preventDefault();
+    run();
+  };
+  return (
+    <dialog class="sign-in" aria-label="Sign in" {...useModal(() => {})}>
+      <form onSubmit={submit}>
+        <Brand />
+        <div>
+          <h1>Sign in</h1>
+          <p class="muted">
+            {expiredUser === null
+              ? `Use your etcd user name and password for ${location.host}.`
+              : "Your session has expired. Sign in again to continue where you were."}
+          </p>
+        </div>
+        <TextField
+          label="User name"
+          autocomplete="username"
+          required
+          disabled={expiredUser !== null}
+          value={user}
+          onValue={setUser}
+        />
+        <TextField
+          label="Password"
+          type="password"
+          autocomplete="current-password"
+          value={password}
+          onValue={setPassword}
+        />
+        <ErrorState error={error} />
+        <Button type="submit" variant="primary" isPending={isPending}>
+          Sign in
+        </Button>
+        {expiredUser !== null && <Button onClick={signOut}>Use another account</Button>}
+      </form>
+    </dialog>
+  );
+}

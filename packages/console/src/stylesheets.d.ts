@@ -1,0 +1,2 @@
+/** esbuild collects every imported stylesheet into one file. */
+declare module "*.css";

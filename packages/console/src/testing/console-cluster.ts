@@ -1,0 +1,107 @@
+/** A cluster of three member processes and a browser. */
+
+import assert from "node:assert/strict";
+import { after, before, type TestContext } from "node:test";
+import { Cluster, type ClusterMember, kvorumServer } from "@kvorum/testkit";
+import type { Browser, Page } from "playwright-core";
+import { toBase64 } from "../text/bytes.ts";
+import { launchBrowser, openTab, type TabOptions } from "./browser.ts";
+
+export const ROOT = { name: "root", password: "root-password" };
+/** May write below `app/` and read below `shared/`. */
+export const ALICE = { name: "alice", password: "alice-password" };
+
+export class ConsoleCluster {
+  cluster!: Cluster;
+  browser!: Browser;
+  /** The member that serves the console and `api`. */
+  member!: ClusterMember;
+  #isAuthEnabled = false;
+
+  /** Call this inside `describe`. Starts before the suite's tests and stops after them. */
+  static forSuite(flags: readonly string[] = []): ConsoleCluster {
+    const fixture = new ConsoleCluster();
+    before(() => fixture.start(flags));
+    after(() => fixture.stop());
+    return fixture;
+  }
+
+  async start(flags: readonly string[] = []): Promise<void> {
+    const programs = Array.from({ length: 3 }, () => kvorumServer()!);
+    this.cluster = await Cluster.start({ programs, flags: ["--bcrypt-cost=4", ...flags] });
+    this.member = this.cluster.members[0]!;
+    this.browser = await launchBrowser();
+  }
+
+  async stop(): Promise<void> {
+    await this.browser?.close();
+    await this.cluster?.dispose();
+  }
+
+  /** @param path - below /console/, such as `keys?key=a`. */
+  url(path: string): string {
+    return `${this.member.clientUrl}/console/${path}`;
+  }
+
+  /** Opens a tab that closes after the test. Any fault in the tab fails the test. */
+  async open(t: TestContext, path: string, options: TabOptions = {}): Promise<Page> {
+    const { page, faults } = await openTab(this.browser, this.url(path), options);
+    t.after(async () => {
+      await page.close();
+      assert.deepEqual(faults, []);
+    });
+    return page;
+  }
+
+  /** Calls the plain API, as root if auth is enabled. An object is sent as JSON. */
+  fetch(method: string, path: string, body?: string | Uint8Array | object): Promise<Response> {
+    const isRaw = body === undefined || typeof body === "string" || body instanceof Uint8Array;
+    const basic = `Basic ${btoa(`${ROOT.name}:${ROOT.password}`)}`;
+    return fetch(`${this.member.clientUrl}/api/v1/${path}`, {
+      method,
+      headers: this.#isAuthEnabled ? { Authorization: basic } : {},
+      body: isRaw ? ((body ?? null) as BodyInit | null) : JSON.stringify(body),
+    });
+  }
+
+  /** Like `fetch`, but asserts success and returns the JSON. */
+  async api<Result>(...args: Parameters<ConsoleCluster["fetch"]>): Promise<Result> {
+    const response = await this.fetch(...args);
+    const text = await response.text();
+    assert.ok(response.ok, `${args[0]} ${args[1]}: ${text}`);
+    return JSON.parse(text);
+  }
+
+  /** Writes the keys in one transaction per 100, and returns the last revision. */
+  async put(entries: { readonly [key: string]: string }): Promise<number> {
+    const operations = Object.entries(entries).map(([key, value]) => ({
+      putBase64: toBase64(key),
+      valueBase64: toBase64(value),
+    }));
+    let revision = 0;
+    while (operations.length > 0) {
+      const body = { do: operations.splice(0, 100) };
+      ({ revision } = await this.api<{ revision: number }>("POST", "txn", body));
+    }
+    return revision;
+  }
+
+  /** Adds ROOT and ALICE, and enables auth. */
+  async enableAuth(): Promise<void> {
+    const auth = (method: string, body: object) => this.api("POST", `rpc/auth/${method}`, body);
+    for (const { name, password } of [ROOT, ALICE]) {
+      await auth("user/add", { name, password });
+      await auth("role/add", { name });
+      await auth("user/grant", { user: name, role: name });
+    }
+    for (const [permType, folder] of [
+      ["READWRITE", "app"],
+      ["READ", "shared"],
+    ]) {
+      const perm = { permType, key: btoa(`${folder}/`), range_end: btoa(`${folder}0`) };
+      await auth("role/grant", { name: ALICE.name, perm });
+    }
+    await auth("enable", {});
+    this.#isAuthEnabled = true;
+  }
+}

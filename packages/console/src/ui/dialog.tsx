@@ -1,0 +1,146 @@
+/** Modal dialogs. The native element traps the focus and restores it afterwards. */
+
+import { signal } from "@preact/signals";
+import { X } from "lucide";
+import { type ComponentChildren, Fragment } from "preact";
+import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useAction } from "../api/hooks.ts";
+import { Button } from "./button.tsx";
+import { TextField } from "./fields.tsx";
+import { ErrorState } from "./states.tsx";
+
+/** Returns the props that make a `<dialog>` modal while it is mounted. */
+export function useModal(onCancel: () => void) {
+  const ref = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => {
+    const dialog = ref.current!;
+    dialog.showModal();
+    return () => dialog.close();
+  }, []);
+  const cancel = (event: Event) => {
+    // A file input also dispatches `cancel`.
+    if (event.target !== ref.current) return;
+    event.preventDefault();
+    onCancel();
+  };
+  // Browsers close a dialog at the second Escape, even if `cancel` is prevented.
+  const reopen = () => ref.current?.isConnected && ref.current.showModal();
+  return { ref, onCancel: cancel, onClose: reopen };
+}
+
+export interface DialogProps {
+  title: ComponentChildren;
+  onClose(): void;
+  children: ComponentChildren;
+  footer?: ComponentChildren;
+  onSubmit?(): void;
+  isWide?: boolean | undefined;
+}
+
+export function Dialog({ title, onClose, children, footer, onSubmit, isWide }: DialogProps) {
+  const id = useId();
+  const submit = (event: Event) => {
+    event.preventDefault();
+    onSubmit?.();
+  };
+  return (
+    <dialog class={isWide ? "dialog wide" : "dialog"} aria-labelledby={id} {...useModal(onClose)}>
+      <form onSubmit={submit}>
+        <h2 id={id}>{title}</h2>
+        <div class="dialog-body">{children}</div>
+        {footer && <footer>{footer}</footer>}
+        <span class="dialog-close">
+          <Button variant="ghost" isSmall icon={X} label="Close" onClick={onClose} />
+        </span>
+      </form>
+    </dialog>
+  );
+}
+
+export interface FormDialogProps extends Omit<DialogProps, "footer" | "onSubmit"> {
+  submitLabel: string;
+  /** The dialog closes when this resolves, and shows the error if it rejects. */
+  action(): Promise<unknown>;
+  canSubmit?: boolean;
+  isDanger?: boolean | undefined;
+}
+
+export function FormDialog(props: FormDialogProps) {
+  const { canSubmit = true, onClose } = props;
+  const { run, isPending, error } = useAction(() => props.action().then(onClose));
+  const footer = (
+    <>
+      <Button onClick={onClose} disabled={isPending}>
+        Cancel
+      </Button>
+      <Button
+        type="submit"
+        variant={props.isDanger ? "danger" : "primary"}
+        disabled={!canSubmit}
+        isPending={isPending}
+      >
+        {props.submitLabel}
+      </Button>
+    </>
+  );
+  return (
+    <Dialog
+      {...props}
+      footer={footer}
+      onSubmit={() => canSubmit && run()}
+      onClose={() => isPending || onClose()}
+    >
+      {props.children}
+      <ErrorState error={error} />
+    </Dialog>
+  );
+}
+
+const dialogs = signal<readonly { id: number; content: ComponentChildren }[]>([]);
+let nextId = 0;
+
+/** Shows the dialog that `render` returns until it calls `close`. */
+export function openDialog(render: (close: () => void) => ComponentChildren): void {
+  const id = nextId++;
+  const close = () => {
+    dialogs.value = dialogs.value.filter((dialog) => dialog.id !== id);
+  };
+  dialogs.value = [...dialogs.value, { id, content: render(close) }];
+}
+
+export function DialogHost() {
+  return (
+    <>
+      {dialogs.value.map(({ id, content }) => (
+        <Fragment key={id}>{content}</Fragment>
+      ))}
+    </>
+  );
+}
+
+export interface Confirmation extends Pick<FormDialogProps, "title" | "action" | "isDanger"> {
+  /** The consequences of the action. */
+  body: ComponentChildren;
+  /** A verb, such as "Remove member". */
+  confirmLabel: string;
+  /** For an action that cannot be undone: the text that the user must type first. */
+  typeToConfirm?: string;
+}
+
+/** Runs `action` if the user confirms it. */
+export function confirmAction(confirmation: Confirmation): void {
+  openDialog((close) => <ConfirmDialog {...confirmation} onClose={close} />);
+}
+
+function ConfirmDialog(props: Confirmation & { onClose(): void }) {
+  const [typed, setTyped] = useState("");
+  const { typeToConfirm = "" } = props;
+  return (
+    <FormDialog {...props} submitLabel={props.confirmLabel} canSubmit={typed === typeToConfirm}>
+      <div class="stack">{props.body}</div>
+      {typeToConfirm && (
+        <TextField label={`Type ${typeToConfirm} to confirm`} value={typed} onValue={setTyped} />
+      )}
+    </FormDialog>
+  );
+}

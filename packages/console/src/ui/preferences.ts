@@ -1,0 +1,17 @@
+/** Display settings in localStorage. If the browser blocks storage, they last until a reload. */
+
+export function readPreference(name: string): string | null {
+  try {
+    return localStorage.getItem(`kvorum.${name}`);
+  } catch {
+    return null;
+  }
+}
+
+export function writePreference(name: string, value: string): void {
+  try {
+    localStorage.setItem(`kvorum.${name}`, value);
+  } catch (error) {
+    console.warn(`cannot store the preference ${name}`, error);
+  }
+}

@@ -1,0 +1,79 @@
+import { ArrowDown, ArrowUp } from "lucide";
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { Icon } from "./icon.tsx";
+
+export interface Column<Row> {
+  readonly header: string;
+  cell(row: Row): ComponentChildren;
+  /** Makes the column sortable. */
+  sortBy?(row: Row): string | number;
+  readonly align?: "right";
+  /** For a column of buttons: the header is only for screen readers. */
+  readonly isActions?: boolean;
+  /** Hides the column at phone width. */
+  readonly isSecondary?: boolean;
+}
+
+export interface TableProps<Row> {
+  /** The accessible name. */
+  label: string;
+  columns: readonly (Column<Row> | false)[];
+  rows: readonly Row[];
+  rowKey(row: Row): string | number;
+  /** Replaces the table if there are no rows. */
+  empty?: ComponentChildren;
+}
+
+export function Table<Row>(props: TableProps<Row>) {
+  const [order, setOrder] = useState({ header: "", sign: 1 });
+  if (props.rows.length === 0 && props.empty) return <>{props.empty}</>;
+  const columns = props.columns.filter((column) => column !== false);
+  const sortBy = columns.find(({ header }) => header === order.header)?.sortBy;
+  const rows = sortBy
+    ? props.rows.toSorted((a, b) => order.sign * compare(sortBy(a), sortBy(b)))
+    : props.rows;
+  const headerCell = (column: Column<Row>) => {
+    const { header } = column;
+    const isSorted = header === order.header;
+    const direction = order.sign > 0 ? "ascending" : "descending";
+    const sort = () => setOrder({ header, sign: isSorted ? -order.sign : 1 });
+    return (
+      <th scope="col" class={classOf(column)} aria-sort={isSorted ? direction : undefined}>
+        {column.sortBy ? (
+          <button type="button" onClick={sort}>
+            {header}
+            {isSorted && <Icon icon={order.sign > 0 ? ArrowUp : ArrowDown} size={12} />}
+          </button>
+        ) : (
+          <span class={column.isActions ? "sr-only" : undefined}>{header}</span>
+        )}
+      </th>
+    );
+  };
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it
+    <div class="table" tabIndex={0}>
+      <table aria-label={props.label}>
+        <thead>
+          <tr>{columns.map(headerCell)}</tr>
+        </thead>
+        <tbody>
+          {rows.map((row) => (
+            <tr key={props.rowKey(row)}>
+              {columns.map((column) => (
+                <td class={classOf(column)}>{column.cell(row)}</td>
+              ))}
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </div>
+  );
+}
+
+const compare = (a: string | number, b: string | number): number => Number(a > b) - Number(a < b);
+
+function classOf<Row>({ align, isActions, isSecondary }: Column<Row>): string {
+  return [align, isActions && "actions", isSecondary && "wide-only"].filter(Boolean).join(" ");
+}

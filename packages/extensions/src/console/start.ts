@@ -1,0 +1,33 @@
+import type { ExtensionHost } from "@kvorum/server/extension";
+import type { Site } from "./site.ts";
+
+const PREFIX = "/console/";
+
+export function start(host: ExtensionHost): void {
+  let site: Promise<Site> | undefined;
+  host.serveHttp(
+    PREFIX,
+    async (exchange, path) => {
+      exchange.respondsAfterHalfClose = true;
+      // Loaded on first use, so that an unused console costs neither memory nor startup time.
+      site ??= import("./site.ts").then((module) => module.Site.load());
+      const loaded = await site.catch((error: unknown) => {
+        site = undefined;
+        throw error;
+      });
+      loaded.serve(exchange, path.slice(PREFIX.length));
+    },
+    // Raw, so that the responses do not get etcd's CORS headers.
+    { isRaw: true },
+  );
+  void host.ready.then(() => {
+    for (const url of consoleUrls(host.config)) host.log.info("serving the web console", { url });
+  });
+}
+
+function consoleUrls({ listenClientUrls, listenClientHttpUrls }: ExtensionHost["config"]) {
+  const urls = listenClientHttpUrls.length > 0 ? listenClientHttpUrls : listenClientUrls;
+  return urls
+    .filter(({ scheme }) => scheme.startsWith("http"))
+    .map(({ scheme, host }) => `${scheme}://${host}${PREFIX}`);
+}

@@ -1,0 +1,55 @@
+// Builds the web console into dist/console. The assets are stored gzipped, which is how the console
+// extension serves it. Their names, except index.html, contain a hash of the contents.
+
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { gzipSync } from "node:zlib";
+import { build } from "esbuild";
+import { root, target } from "./bundle-options.mjs";
+import { licenseOf } from "./licenses.mjs";
+
+export const consoleSource = join(root, "packages", "console", "src");
+const folder = join(target, "console");
+
+export async function bundleConsole() {
+  const { outputFiles, metafile } = await build({
+    absWorkingDir: root,
+    entryPoints: [join(consoleSource, "main.tsx")],
+    outdir: folder,
+    entryNames: "[name]-[hash]",
+    bundle: true,
+    splitting: true,
+    format: "esm",
+    // The oldest versions that support the CSS function light-dark() and popovers.
+    target: ["chrome123", "firefox125", "safari17.5"],
+    loader: { ".svg": "file" },
+    minify: true,
+    legalComments: "none",
+    metafile: true,
+    write: false,
+    logLevel: "warning",
+  });
+  // The stylesheet of the entry point includes those of the lazily loaded pages.
+  const files = new Map(
+    outputFiles
+      .map(({ path, contents }) => [basename(path), contents])
+      .filter(([name]) => !name.endsWith(".css") || name.startsWith("main-")),
+  );
+  const urlOf = (pattern) => `assets/${[...files.keys()].find((name) => pattern.test(name))}`;
+  const page = readFileSync(join(consoleSource, "index.html"), "utf8")
+    .replace("%ICON%", urlOf(/^logo-/))
+    .replace("%STYLES%", urlOf(/^main-.*css$/))
+    .replace("%SCRIPT%", urlOf(/^main-.*js$/));
+  files.set("index.html", page);
+  rmSync(folder, { recursive: true, force: true });
+  mkdirSync(folder, { recursive: true });
+  for (const [name, contents] of files) {
+    writeFileSync(join(folder, `${name}.gz`), gzipSync(contents, { level: 9 }));
+  }
+  writeFileSync(join(folder, "LICENSES.txt"), librariesIn(metafile).map(licenseOf).join("\n\n"));
+}
+
+function librariesIn({ inputs }) {
+  const nameOf = (path) => /^node_modules\/((?:@[^/]+\/)?[^/]+)/.exec(path)?.[1] ?? [];
+  return [...new Set(Object.keys(inputs).flatMap(nameOf))].sort();
+}
