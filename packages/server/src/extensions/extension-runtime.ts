@@ -204,6 +204,7 @@ export class ExtensionRuntime {
       retainLog: (retention) => onAttach(({ replica }) => replica.appliedLog.retain(retention)),
       run: (task, work) => supervisor.run(task, work),
       runSliced: (job) => supervisor.runSliced(job),
+      reportFailure: (source, error) => supervisor.report(source, error),
       onStop: (cleanup) => supervisor.onStop(cleanup),
       provide: (topic, value) => {
         assert(this.#attached === null, `extension ${name} provided ${topic} after startup`);

@@ -77,6 +77,8 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
   run(name: string, task: () => Promise<void>): void;
   /** Runs a long computation within the member's shared time budget. The job yields after each short step. */
   runSliced<Result>(job: Iterator<unknown, Result>): Promise<Result>;
+  /** Logs and counts an exception that the extension caught in one of its own callbacks. */
+  reportFailure(source: string, error: unknown): void;
   /** Registers cleanup that runs after the last client request and before the member stops. */
   onStop(cleanup: () => void | Promise<void>): void;
   /** Offers a value to the other extensions of this member. Call it from `start`. */

@@ -80,8 +80,9 @@ export class ReplicaView {
     return this.#member.store.compactRevision;
   }
   /** Check the caller's permission with a Range call before you return anything from it. */
-  readonly keys: Pick<KeyBrowser, "seek" | "read" | "changeBefore"> = {
+  readonly keys: Pick<KeyBrowser, "seek" | "read" | "changeBefore" | "newestChange"> = {
     seek: (range, revision) => this.#browse((keys) => keys.seek(range, revision)),
+    newestChange: (range, revision) => this.#browse((keys) => keys.newestChange(range, revision)),
     read: (key, revision) => this.#browse((keys) => keys.read(key, revision)),
     changeBefore: (key, revision) => this.#browse((keys) => keys.changeBefore(key, revision)),
   };

@@ -8,8 +8,8 @@ import * as mvccpb from "@kvorum/proto/mvccpb";
 import type { KeyRange } from "./key-index.ts";
 import type { MvccStore } from "./mvcc-store.ts";
 
-/** Deleted keys that one `seek` skips before it returns. */
-const MAX_SKIPPED_KEYS = 512;
+/** Keys that one step visits before it returns. */
+const MAX_KEYS_PER_STEP = 512;
 
 export interface KeyChange {
   readonly revision: number;
@@ -33,9 +33,26 @@ export class KeyBrowser {
     const cursor = index.cursor(range);
     for (let skipped = 0, id = cursor.next(); id >= 0; skipped++, id = cursor.next()) {
       const exists = index.findAt(id, revision);
-      if (exists || skipped === MAX_SKIPPED_KEYS) return { key: index.keyBytes(id), exists };
+      if (exists || skipped === MAX_KEYS_PER_STEP) return { key: index.keyBytes(id), exists };
     }
     return null;
+  }
+
+  /**
+   * Returns the last revision up to `revision` that changed one of the first keys of `range`, or 0.
+   * Deletions count until they are compacted. `next` is the key to continue from, or null at the end.
+   */
+  newestChange(range: KeyRange, revision: number): { revision: number; next: Uint8Array | null } {
+    const { index, compactRevision } = this.#mvcc;
+    const cursor = index.cursor(range);
+    let newest = 0;
+    for (let count = 0, id = cursor.next(); id >= 0; count++, id = cursor.next()) {
+      if (count === MAX_KEYS_PER_STEP) return { revision: newest, next: index.keyBytes(id) };
+      index.foundMain = 0;
+      const exists = index.findAt(id, revision);
+      if (exists || index.foundMain > compactRevision) newest = Math.max(newest, index.foundMain);
+    }
+    return { revision: newest, next: null };
   }
 
   /** Returns a copy of the entry as of `revision`, or null if the key did not exist. */
