@@ -2,7 +2,7 @@
 
 import { CallFailure, type CallMetadata, type Channel, type ChannelStream } from "@kvorum/client";
 import { GrpcStatus } from "@kvorum/proto";
-import type { ExtensionHost, Identity, LocalCallError } from "@kvorum/server/extension";
+import type { ExtensionHost, LocalCallError, LocalCaller } from "@kvorum/server/extension";
 
 interface CallOptions {
   readonly metadata: CallMetadata;
@@ -14,14 +14,14 @@ export class LocalChannel implements Channel {
   readonly closed: Promise<void>;
   isOpen = true;
   readonly #host: Pick<ExtensionHost, "openCall" | "timers">;
-  readonly #identity: Identity | undefined;
+  readonly #caller: LocalCaller;
   readonly #streams = new Set<ChannelStream>();
   #receivedCount = 0;
   #resolveClosed = (): void => {};
 
-  constructor(host: Pick<ExtensionHost, "openCall" | "timers">, identity: Identity | undefined) {
+  constructor(host: Pick<ExtensionHost, "openCall" | "timers">, caller: LocalCaller) {
     this.#host = host;
-    this.#identity = identity;
+    this.#caller = caller;
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
     });
@@ -51,7 +51,10 @@ export class LocalChannel implements Channel {
   }
 
   stream(path: string, { metadata, timeoutMs }: CallOptions): ChannelStream {
-    const call = this.#host.openCall(path, { identity: this.#identity, metadata });
+    const call = this.#host.openCall(path, {
+      ...this.#caller,
+      metadata: [...metadata, ...(this.#caller.metadata ?? [])],
+    });
     let cancellation: CallFailure | null = null;
     const release = (): void => {
       timer?.cancel();

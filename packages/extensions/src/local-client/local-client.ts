@@ -2,7 +2,7 @@
 
 import { Client, type Credentials } from "@kvorum/client";
 import { Etcd } from "@kvorum/library";
-import type { ExtensionHost, Identity } from "@kvorum/server/extension";
+import type { ExtensionHost, Identity, LocalCaller } from "@kvorum/server/extension";
 import { LocalChannel } from "./local-channel.ts";
 
 /** Longer than the member's own request timeout, whose error is more specific. */
@@ -17,13 +17,24 @@ type Host = Pick<ExtensionHost, "clock" | "openCall" | "ready" | "stopping" | "t
  */
 export function localClient(host: Host, caller: Identity | Credentials): Etcd {
   const hasCredentials = typeof caller === "object" && "kind" in caller;
+  return hasCredentials
+    ? createClient(host, {}, caller)
+    : createClient(host, { identity: caller }, null);
+}
+
+/** Like `localClient`, for the sender of an HTTP request, whose address and headers interceptors see. */
+export function clientOfCaller(host: Host, caller: LocalCaller): Etcd {
+  return createClient(host, caller, null);
+}
+
+function createClient(host: Host, caller: LocalCaller, credentials: Credentials | null): Etcd {
   const client = new Client({
     endpoints: ["localhost:0"],
     connect: async () => {
       await host.ready;
-      return new LocalChannel(host, hasCredentials ? undefined : caller);
+      return new LocalChannel(host, caller);
     },
-    credentials: hasCredentials ? caller : null,
+    credentials,
     callTimeoutMs: CALL_TIMEOUT_MS,
     clock: host.clock,
     timers: host.timers,

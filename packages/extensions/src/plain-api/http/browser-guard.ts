@@ -14,6 +14,13 @@ const ALLOWED_HEADERS = "Authorization, Content-Type, If-Match, If-None-Match, L
 const EXPOSED_HEADERS =
   "ETag, Link, Retry-After, Kvorum-Revision, Kvorum-Create-Revision, Kvorum-Version, Kvorum-Lease";
 
+/** A browser must never render a stored value, and no cache may keep one. */
+export function setSafetyHeaders(exchange: HttpExchange): void {
+  exchange.setHeader("X-Content-Type-Options", "nosniff");
+  exchange.setHeader("Content-Security-Policy", "default-src 'none'; sandbox");
+  exchange.setHeader("Cache-Control", "no-store, no-transform");
+}
+
 export class BrowserGuard {
   readonly #host: Pick<ExtensionHost, "replica">;
   readonly #origins: ReadonlySet<string>;

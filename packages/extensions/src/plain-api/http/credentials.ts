@@ -6,25 +6,22 @@ import { Problem } from "../problems.ts";
 
 /** A token is only passed on here; the services verify it with each call. @throws Problem */
 export async function identify(host: ExtensionHost, exchange: HttpExchange): Promise<Caller> {
-  const address = exchange.remoteAddress;
-  const metadata: [string, string][] = [];
-  for (const name of ["traceparent", "user-agent"]) {
-    const value = exchange.header(name);
-    if (value !== undefined) metadata.push([name, value]);
-  }
+  const { address, metadata } = originOf(exchange);
   if (!host.replica.isAuthEnabled) return { address, metadata };
   const header = exchange.header("authorization");
   if (header === undefined) {
-    const user = host.config.clientTls.clientCertAuth ? exchange.tlsCommonName : null;
-    if (user === null) throw new Problem("UserEmpty");
-    return { address, metadata, identity: { user } };
+    const identity = certificateIdentity(host, exchange);
+    if (identity === undefined) throw new Problem("UserEmpty");
+    return { address, metadata, identity };
   }
   const [, scheme = "", value = ""] = /^(\S+) +(\S+)$/.exec(header) ?? [];
   switch (scheme.toLowerCase()) {
     case "bearer":
       return { address, metadata: [...metadata, ["token", value]] };
-    case "basic":
-      return { address, metadata, ...(await verifyBasic(host, exchange, value)) };
+    case "basic": {
+      const pair = Buffer.from(value, "base64").toString();
+      return { address, metadata, ...(await verifyUserPassword(host, exchange, pair)) };
+    }
     default:
       throw new Problem(
         "UserEmpty",
@@ -33,9 +30,29 @@ export async function identify(host: ExtensionHost, exchange: HttpExchange): Pro
   }
 }
 
-async function verifyBasic(host: ExtensionHost, exchange: HttpExchange, encoded: string) {
-  const [, user, password] =
-    /^([^:]+):(.*)$/s.exec(Buffer.from(encoded, "base64").toString()) ?? [];
+/** The address and headers that interceptors see for the calls of a request. */
+export function originOf(exchange: HttpExchange) {
+  const metadata: [string, string][] = [];
+  for (const name of ["traceparent", "user-agent"]) {
+    const value = exchange.header(name);
+    if (value !== undefined) metadata.push([name, value]);
+  }
+  return { address: exchange.remoteAddress, metadata };
+}
+
+/** Returns the user that a verified client certificate names, if any. */
+export function certificateIdentity(host: ExtensionHost, exchange: HttpExchange) {
+  const user = host.config.clientTls.clientCertAuth ? exchange.tlsCommonName : null;
+  return user === null ? undefined : { user };
+}
+
+/** @param pair - `user:password`. A correct pair is cached. @throws Problem */
+export async function verifyUserPassword(
+  host: ExtensionHost,
+  exchange: HttpExchange,
+  pair: string,
+) {
+  const [, user, password] = /^([^:]+):(.*)$/s.exec(pair) ?? [];
   if (user === undefined || password === undefined) throw new Problem("AuthFailed");
   const interest = { isOpen: true };
   exchange.onGone(() => {

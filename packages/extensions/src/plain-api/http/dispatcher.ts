@@ -5,7 +5,7 @@ import { Calls } from "../data/calls.ts";
 import { requireRoot, withHorizon } from "../data/read-view.ts";
 import { API_PREFIX, JSON_BODY_FACTOR } from "../limits.ts";
 import { Problem } from "../problems.ts";
-import { BrowserGuard } from "./browser-guard.ts";
+import { BrowserGuard, setSafetyHeaders } from "./browser-guard.ts";
 import { identify } from "./credentials.ts";
 import { beginEventStream, endWithProblem } from "./event-stream.ts";
 import { OutputBudget, ResponseOutput } from "./output.ts";
@@ -37,10 +37,7 @@ export class Dispatcher {
   }
 
   async handle(exchange: HttpExchange, query: string): Promise<void> {
-    // A browser must never render a stored value, and no cache may keep one.
-    exchange.setHeader("X-Content-Type-Options", "nosniff");
-    exchange.setHeader("Content-Security-Policy", "default-src 'none'; sandbox");
-    exchange.setHeader("Cache-Control", "no-store, no-transform");
+    setSafetyHeaders(exchange);
     const output = new ResponseOutput(exchange, this.#budget);
     const path = PATH.exec(exchange.target)?.[1] ?? "";
     let match: Match | null = null;
