@@ -235,9 +235,10 @@ export class Member {
 
   #stopTimers(): void {
     const { departure, duties, files, incoming, leadership, leaseExpiry, leases } = this.#parts;
-    const { keyspaceExpiry, outgoing, promotions, replacement, upkeep } = this.#parts;
+    const { failover, keyspaceExpiry, outgoing, promotions, replacement, upkeep } = this.#parts;
     departure.stop();
     leadership.stop();
+    failover.stop();
     leases.stop();
     promotions.stop();
     duties.stop();

@@ -25,6 +25,7 @@ import type { MemberEnvironment, MemberSettings } from "./common/member-options.
 import type { Disk } from "./disk/disk.ts";
 import { FileJobs } from "./disk/file-jobs.ts";
 import { StoreReplacement } from "./disk/store-replacement.ts";
+import { FastFailover } from "./leadership/fast-failover.ts";
 import type { LeaderForwardingPorts } from "./leadership/leader-forwarding.ts";
 import { Leadership } from "./leadership/leadership.ts";
 import { LeadershipTransfer } from "./leadership/leadership-transfer.ts";
@@ -112,6 +113,7 @@ interface Replication {
   readonly backlog: StoreBacklog;
   readonly appends: AppendStatistics;
   readonly leadership: Leadership;
+  readonly failover: FastFailover;
   readonly transfer: LeadershipTransfer;
 }
 
@@ -191,6 +193,9 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     notices,
     backlog,
     departure,
+    peerDown: (peerId) => {
+      if (failover.peerDown(peerId)) waiters.markOrphaned(loop.queuedProposalIds);
+    },
   });
   const transport = world.openTransport({ memberId: id, clusterId }, receiver);
   outgoing.attach(transport);
@@ -214,6 +219,16 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     metrics,
     logger,
   });
+  const failover: FastFailover = new FastFailover({
+    id,
+    node,
+    loop,
+    links,
+    clock,
+    timers,
+    settings,
+    logger,
+  });
   const transfer = new LeadershipTransfer({ node, loop });
   return {
     node,
@@ -234,6 +249,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     backlog,
     appends,
     leadership,
+    failover,
     transfer,
     notices,
   };

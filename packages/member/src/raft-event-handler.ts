@@ -25,8 +25,8 @@ export class RaftEventHandler implements EffectLoopEvents {
   readonly #parts: MemberParts;
   readonly #metrics: MemberMetrics;
 
-  /** The last term in which this member was the leader. */
-  #ledTerm = -1;
+  /** The last term whose first entry was applied while that term was current. */
+  #startedTerm = -1;
   /** The leader that was last logged, or 0 for none. */
   #leaderId = 0n;
 
@@ -38,7 +38,8 @@ export class RaftEventHandler implements EffectLoopEvents {
   // Entries ----------------------------------------------------------------------------------
 
   applied(outcome: ApplyOutcome, entry: raftpb.Entry): void {
-    const { appliedLog, applyTiming, duties, leadership, logger, loop, upkeep } = this.#parts;
+    const { appliedLog, applyTiming, duties, leadership, logger, loop, upkeep, waiters } =
+      this.#parts;
     if (outcome.fault !== null) {
       logger.warn("left out an entry of the log that no member writes", {
         index: entry.Index,
@@ -56,10 +57,10 @@ export class RaftEventHandler implements EffectLoopEvents {
     // A term's first entry is empty, but raft also replaces a rejected conf change with an empty
     // entry.
     const isEmpty = entry.Type === raftpb.EntryType.EntryNormal && entry.Data === null;
-    const isNews = entry.Term === loop.term && entry.Term !== this.#ledTerm;
-    if (!isEmpty || !isNews || !leadership.isLeader) return;
-    this.#ledTerm = entry.Term;
-    this.#onLeading();
+    if (!isEmpty || entry.Term !== loop.term || entry.Term === this.#startedTerm) return;
+    this.#startedTerm = entry.Term;
+    if (leadership.isLeader) this.#onLeading();
+    this.#metrics.proposalsFailed.add(waiters.failOrphaned());
   }
 
   batchApplied(durationMs: number): void {
@@ -124,10 +125,12 @@ export class RaftEventHandler implements EffectLoopEvents {
 
   /** Called when the first entry of this leader's term is applied. It may now act as the leader. */
   #onLeading(): void {
-    const { clock, duties, failure, jobs, settings, store } = this.#parts;
-    const { electionTimeoutMs } = settings;
+    const { clock, duties, failover, failure, jobs, settings, store } = this.#parts;
+    // A former leader that is cut off renews leases until it notices. The extension covers that
+    // time, and after an early election also the election timeout that was skipped.
+    const extendMs = (failover.wasElectionEarly ? 2 : 1) * settings.electionTimeoutMs;
     const failed = failure.report;
-    promoteLessor({ lessor: store.lessor, jobs, clock, electionTimeoutMs, failed });
+    promoteLessor({ lessor: store.lessor, jobs, clock, extendMs, failed });
     duties.leading();
   }
 

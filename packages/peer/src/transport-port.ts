@@ -96,6 +96,11 @@ export interface PeerReceiver {
    */
   isRemoved(id: bigint): boolean;
   reportUnreachable(id: bigint): void;
+  /**
+   * Called once per outage when a peer's process appears to have exited: all its streams are closed,
+   * including those that it dialed, and each of its URLs has refused a connection.
+   */
+  reportDown(id: bigint): void;
   reportSnapshot(id: bigint, outcome: "finish" | "failure"): void;
   /** Called when a peer reports that this member has been permanently removed. */
   removedFromCluster(): void;

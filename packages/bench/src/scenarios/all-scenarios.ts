@@ -1,6 +1,7 @@
 /** The scenarios in the order in which they run. */
 
 import { clientLibrariesScenario } from "./client-libraries.ts";
+import { failoverScenario } from "./failover.ts";
 import { callerScenarios } from "./first-callers.ts";
 import { growthScenario } from "./growth.ts";
 import { grpcProxyScenario } from "./grpc-proxy.ts";
@@ -15,6 +16,7 @@ import { tlsStormScenario } from "./tls-storm.ts";
 
 export const allScenarios: readonly Scenario[] = [
   startScenario,
+  failoverScenario,
   ...callerScenarios,
   grpcProxyScenario,
   clientLibrariesScenario,

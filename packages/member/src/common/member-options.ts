@@ -26,6 +26,8 @@ export interface MemberSettings {
   readonly heartbeatIntervalMs: number;
   readonly electionTimeoutMs: number;
   readonly preVote: boolean;
+  /** Start an election as soon as the leader's process has exited. Requires `preVote`. */
+  readonly fastFailover: boolean;
   /** Continue as a single-member cluster, permanently removing all other members. */
   readonly forceNewCluster: boolean;
   /** Shorten the first election timeout once peers are connected. */

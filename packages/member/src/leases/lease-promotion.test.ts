@@ -25,7 +25,7 @@ function elected(leasesCount: number): {
   }
   const failures: unknown[] = [];
   const failed = (error: unknown): void => void failures.push(error);
-  promoteLessor({ lessor, jobs, clock: time, electionTimeoutMs: 1000, failed });
+  promoteLessor({ lessor, jobs, clock: time, extendMs: 1000, failed });
   return { time, jobs, lessor, failures };
 }
 
@@ -68,7 +68,7 @@ test("the end of all jobs is no failure, anything else is one", () => {
     },
     jobs,
     clock: new FakeTime(),
-    electionTimeoutMs: 1000,
+    extendMs: 1000,
     failed: (error) => void failures.push(error),
   });
   assert.deepEqual(failures, [broken]);

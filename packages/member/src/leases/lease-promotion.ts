@@ -12,15 +12,16 @@ export interface LeasePromotionPorts {
   readonly lessor: Pick<Lessor, "promoteInSteps">;
   readonly jobs: Pick<SlicedJobs, "run">;
   readonly clock: Clock;
-  readonly electionTimeoutMs: number;
+  /** Added to the remaining time of every lease. */
+  readonly extendMs: number;
   /** Called with any error other than the cancellation of all jobs. */
   readonly failed: (error: unknown) => void;
 }
 
 export function promoteLessor(ports: LeasePromotionPorts): void {
-  const { lessor, jobs, clock, electionTimeoutMs, failed } = ports;
+  const { lessor, jobs, clock, extendMs, failed } = ports;
   const nowMs = clock.monotonicMs();
-  const steps = lessor.promoteInSteps({ nowMs, extendMs: electionTimeoutMs });
+  const steps = lessor.promoteInSteps({ nowMs, extendMs });
   // Run the first step now, so that a small promotion does not queue behind other jobs.
   if (steps.next().done === true) return;
   jobs.run(

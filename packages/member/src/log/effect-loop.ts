@@ -195,6 +195,10 @@ export class EffectLoop {
   get isVoting(): boolean {
     return this.#awaitingSync.some(isVote) || this.#syncing.some(isVote);
   }
+  /** Request IDs of the local proposals that have not been passed to raft yet. */
+  get queuedProposalIds(): readonly number[] {
+    return this.#queue.queuedIds;
+  }
   /** A snapshot is replacing the store. */
   get isReplacingStore(): boolean {
     return this.#heldAppends !== null;

@@ -7,7 +7,7 @@
  */
 
 import { assert } from "@kvorum/base";
-import type { RequestError } from "@kvorum/proto";
+import { RequestError } from "@kvorum/proto";
 import type { Waiter } from "../common/interfaces.ts";
 
 interface Pending {
@@ -20,6 +20,8 @@ const LOW_BITS = 0xffff_ffff_ffffn;
 export class PendingRequests {
   readonly #prefix: number;
   readonly #pending = new Map<number, Pending>();
+  /** Proposals that were forwarded to a leader that has exited. */
+  #orphanedIds: readonly number[] = [];
 
   constructor(prefix: number) {
     this.#prefix = prefix;
@@ -74,6 +76,24 @@ export class PendingRequests {
       expired++;
     }
     return expired;
+  }
+
+  /** Records that the leader has exited while all proposals but `queuedIds` were in flight. */
+  markOrphaned(queuedIds: readonly number[]): void {
+    const queued = new Set(queuedIds);
+    this.#orphanedIds = [...this.#pending.keys()].filter((id) => !queued.has(id));
+  }
+
+  /**
+   * Fails the marked proposals that are still pending and returns their number. Call when the next
+   * leader's first entry is applied, since every entry that survived precedes it. The outcome is
+   * still reported as unknown: a leader that was only unreachable may forward them later.
+   */
+  failOrphaned(): number {
+    const waiters = this.#orphanedIds.flatMap((id) => this.withdraw(id) ?? []);
+    this.#orphanedIds = [];
+    for (const waiter of waiters) waiter.failed(new RequestError("TimeoutDueToLeaderFail"));
+    return waiters.length;
   }
 
   failAll(error: RequestError): void {

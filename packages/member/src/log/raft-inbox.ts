@@ -81,6 +81,11 @@ export class RaftInbox {
     );
   }
 
+  /** Request IDs of the local entries that have not been passed to raft yet. */
+  get queuedIds(): readonly number[] {
+    return this.#ids;
+  }
+
   add(idLow: number, data: Uint8Array): void {
     this.#entries.push(data);
     this.#ids.push(idLow);

@@ -18,6 +18,7 @@ export interface PeerReceiverParts {
   readonly notices: CommitNotices;
   readonly backlog: StoreBacklog;
   readonly departure: { leave(delayMs: number): void };
+  readonly peerDown: (id: bigint) => void;
 }
 
 export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
@@ -34,6 +35,7 @@ export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
       appends.countUnreachable(id);
       loop.reportUnreachable(id);
     },
+    reportDown: parts.peerDown,
     reportSnapshot: (id, outcome) => outgoing.ended(id, outcome),
     // A peer rejected this member because it was removed from the cluster.
     removedFromCluster: () => departure.leave(0),

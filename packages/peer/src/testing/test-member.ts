@@ -88,6 +88,7 @@ export class RecordingReceiver implements PeerReceiver {
   readonly sinks: MemorySink[] = [];
   readonly snapshots: raftpb.Message[] = [];
   readonly formats: (string | null)[] = [];
+  readonly down: bigint[] = [];
   readonly unreachable: bigint[] = [];
   readonly snapshotReports: string[] = [];
   readonly removed = new Set<bigint>();
@@ -122,6 +123,11 @@ export class RecordingReceiver implements PeerReceiver {
 
   reportUnreachable(id: bigint): void {
     this.unreachable.push(id);
+    this.notes.changed();
+  }
+
+  reportDown(id: bigint): void {
+    this.down.push(id);
     this.notes.changed();
   }
 

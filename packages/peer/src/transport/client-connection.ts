@@ -25,6 +25,8 @@ export class ClientConnection {
   readonly url: PeerUrl;
   /** When the last byte was received. */
   lastReadMs: number;
+  /** Whether the dial failed because nothing listens at the URL. */
+  wasRefused = false;
   readonly #context: TransportContext;
   readonly #owner: ConnectionOwner;
   readonly #reader: ResponseReader;
@@ -51,7 +53,12 @@ export class ClientConnection {
     this.#socket = socket;
     context.track(socket);
     socket.setNoDelay(true);
-    socket.on("error", (error: Error) => this.#lost(reasonOf(error)));
+    socket.on("error", (error: NodeJS.ErrnoException) => {
+      // ENOENT means that a Unix socket was removed.
+      this.wasRefused =
+        error.syscall === "connect" && (error.code === "ECONNREFUSED" || error.code === "ENOENT");
+      this.#lost(reasonOf(error));
+    });
     socket.on("end", () => this.#ended());
     socket.on("close", () => this.#ended());
     this.#limit(context.dialTimeoutMs, "dial timeout");

@@ -273,6 +273,17 @@ test("HttpTransport keeps dialling a peer that does not know it, until it does",
   await streaming(a, b);
 });
 
+test("HttpTransport reports a peer as down when it exits, but not before it first connects", async (t) => {
+  const [a, b] = await connected(t);
+  const neverStarted = await TestMember.start({ id: 0xc3n });
+  await neverStarted.stop();
+  a.transport.addPeer(0xc3n, [neverStarted.url]);
+  await a.until("a dial was refused", () => a.logger.count("peer deactivated again") > 0);
+  await b.stop();
+  await a.until("the peer is reported", () => a.receiver.down.length > 0);
+  assert.deepEqual(a.receiver.down, [B]);
+});
+
 test("HttpTransport stops dialling for good when a peer answers 410", async (t) => {
   const [a, b] = await connected(t);
   a.receiver.removed.add(B);

@@ -65,6 +65,11 @@ export class Peer implements Target, StreamWriterOwner {
   snapshotFormat: string | null = null;
   #messageWriter: StreamWriter | null = null;
   #appendWriter: StreamWriter | null = null;
+  /**
+   * URLs that have refused a connection since the peer last had an open stream. Null before its
+   * first stream, and once the outage is reported.
+   */
+  #refusedUrls: Set<string> | null = null;
   #isStopped = false;
 
   constructor(context: TransportContext, id: bigint, urls: readonly string[]) {
@@ -76,8 +81,10 @@ export class Peer implements Target, StreamWriterOwner {
     this.status = status;
     this.#pipeline = new Pipeline(context, { peerId: id, urls: rotation, status });
     this.#snapshots = new Snapshots(context, { id, urls: rotation, status });
+    const connectionRefused = (url: PeerUrl): void => this.#connectionRefused(url);
     this.#dialers = STREAM_KINDS.map(
-      (kind) => new StreamDialer(context, { kind, peerId: id, urls: rotation, status }),
+      (kind) =>
+        new StreamDialer(context, { kind, peerId: id, urls: rotation, status, connectionRefused }),
     );
     this.#probers = PROBE_NAMES.map(
       (name) => new Prober(context, { name, peerId: id, urls: rotation }),
@@ -131,6 +138,7 @@ export class Peer implements Target, StreamWriterOwner {
     const writer = new StreamWriter(this.#context, { kind, socket, owner: this, takesCommits });
     if (kind === "message") this.#messageWriter = writer;
     else this.#appendWriter = writer;
+    this.#refusedUrls = new Set();
     this.#context.logger.info("established TCP streaming connection with remote peer", {
       ...this.#writerFields(kind),
     });
@@ -155,6 +163,22 @@ export class Peer implements Target, StreamWriterOwner {
     // Report even if nothing was queued: data in the kernel buffer is lost too, and probing detects
     // that soonest.
     this.#context.lost(this.#id, messagesCount);
+  }
+
+  // ---- Detecting that the peer has exited.
+
+  #connectionRefused(url: PeerUrl): void {
+    // If only a proxy in front of the peer is down, the streams that the peer dialed stay open.
+    const hasStream =
+      this.#messageWriter !== null ||
+      this.#appendWriter !== null ||
+      this.#dialers.some(({ isStreaming }) => isStreaming);
+    const refused = this.#refusedUrls;
+    if (refused === null || hasStream) return;
+    refused.add(url.text);
+    if (!this.#urls.texts().every((text) => refused.has(text))) return;
+    this.#refusedUrls = null;
+    if (!this.#context.isStopped) this.#context.receiver.reportDown(this.#id);
   }
 
   // ---- Shutdown.

@@ -2,7 +2,8 @@
  * An incoming stream. This member dials the peer and reads its messages from a long-lived response
  * body, redialing until the peer is removed. See docs/spec/peer-protocol.md 3.
  *
- * It makes at most one attempt per 100 ms, and moves to the peer's next URL after a failure. A
+ * It makes one attempt per 100 ms, and moves to the peer's next URL after a failure. The first
+ * attempts after losing a stream are faster, to find out promptly whether the peer has exited. A
  * connection that receives nothing for 5 s is considered dead. All messages in one socket chunk are
  * passed to Raft in one call.
  */
@@ -29,12 +30,25 @@ import type { PeerUrl, UrlRotation } from "./url-rotation.ts";
 /** Identical rejections recur every 100 ms, so only one in this many is logged. */
 const REFUSALS_PER_LINE = 100;
 
+/** How many times faster than `redialPaceMs` the first attempts after losing a stream are. */
+const QUICK_REDIAL_FACTOR = 10;
+
+export interface StreamDialerOptions {
+  readonly kind: StreamKind;
+  readonly peerId: bigint;
+  readonly urls: UrlRotation;
+  readonly status: PeerStatus;
+  /** Called when nothing listens at a URL. */
+  readonly connectionRefused: (url: PeerUrl) => void;
+}
+
 export class StreamDialer implements ConnectionOwner {
   readonly #context: TransportContext;
   readonly #kind: StreamKind;
   readonly #peerId: bigint;
   readonly #urls: UrlRotation;
   readonly #status: PeerStatus;
+  readonly #connectionRefused: (url: PeerUrl) => void;
   #connection: ClientConnection | null = null;
   /** The URL of the last attempt. */
   #dialled: PeerUrl | null = null;
@@ -42,6 +56,7 @@ export class StreamDialer implements ConnectionOwner {
   #messages: raftpb.Message[] = [];
   #receivedBytes = 0;
   #attemptedAtMs = Number.NEGATIVE_INFINITY;
+  #quickRedialsLeft = 0;
   #timer: TimerHandle | null = null;
   /** The status and body of a response that did not open a stream. */
   #refusal: { readonly status: number; text: string } | null = null;
@@ -49,15 +64,13 @@ export class StreamDialer implements ConnectionOwner {
   #refusalsCount = 0;
   #isStopped = false;
 
-  constructor(
-    context: TransportContext,
-    options: { kind: StreamKind; peerId: bigint; urls: UrlRotation; status: PeerStatus },
-  ) {
+  constructor(context: TransportContext, options: StreamDialerOptions) {
     this.#context = context;
     this.#kind = options.kind;
     this.#peerId = options.peerId;
     this.#urls = options.urls;
     this.#status = options.status;
+    this.#connectionRefused = options.connectionRefused;
   }
 
   get isStreaming(): boolean {
@@ -139,6 +152,7 @@ export class StreamDialer implements ConnectionOwner {
   }
 
   closed(reason: string): void {
+    const connection = this.#connection;
     this.#connection = null;
     if (this.#refusal !== null) {
       this.#refused(this.#refusal);
@@ -148,6 +162,11 @@ export class StreamDialer implements ConnectionOwner {
     const wasStreaming = this.#decoder !== null;
     this.#decoder = null;
     if (wasStreaming) {
+      // An exiting process may accept one more connection before its listener closes. A stream
+      // that was only just opened gets no quick redials, so a flapping peer is not flooded.
+      const { clock, limits } = this.#context;
+      const wasStable = clock.monotonicMs() - this.#attemptedAtMs >= limits.redialPaceMs;
+      this.#quickRedialsLeft = wasStable ? this.#urls.texts().length + 2 : 0;
       this.#context.observer.receiveFailed(idText(this.#peerId));
       this.#context.logger.warn("lost TCP streaming connection with remote peer", {
         ...this.#fields(),
@@ -155,6 +174,7 @@ export class StreamDialer implements ConnectionOwner {
       });
     }
     this.#failed(wasStreaming ? "read" : "dial", reason);
+    if (connection?.wasRefused) this.#connectionRefused(connection.url);
   }
 
   // ---- Messages.
@@ -246,7 +266,10 @@ export class StreamDialer implements ConnectionOwner {
   #redial(): void {
     if (this.#isStopped) return;
     const { clock, limits, timers } = this.#context;
-    const waitMs = this.#attemptedAtMs + limits.redialPaceMs - clock.monotonicMs();
+    const isQuick = this.#quickRedialsLeft > 0;
+    if (isQuick) this.#quickRedialsLeft--;
+    const paceMs = limits.redialPaceMs / (isQuick ? QUICK_REDIAL_FACTOR : 1);
+    const waitMs = this.#attemptedAtMs + paceMs - clock.monotonicMs();
     this.#timer?.cancel();
     this.#timer = timers.after(Math.max(0, waitMs), () => this.#dial());
   }

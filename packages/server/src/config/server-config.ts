@@ -126,6 +126,7 @@ export interface ServerConfig {
   readonly proxy: ProxySettings;
   readonly strictReconfigCheck: boolean;
   readonly preVote: boolean;
+  readonly fastFailover: boolean;
   readonly autoCompactionMode: "periodic" | "revision";
   /** The flag's raw value. Parse it with parseCompactionRetention. */
   readonly autoCompactionRetention: string;
@@ -262,6 +263,7 @@ export function toServerConfig(
     },
     strictReconfigCheck: settings["strict-reconfig-check"],
     preVote: settings["pre-vote"],
+    fastFailover: settings["fast-failover"],
     autoCompactionMode: settings["auto-compaction-mode"] === "revision" ? "revision" : "periodic",
     autoCompactionRetention: settings["auto-compaction-retention"],
     clientTls: {

@@ -15,6 +15,7 @@ export function toMemberSettings(config: ServerConfig): MemberSettings {
     heartbeatIntervalMs: config.heartbeatIntervalMs,
     electionTimeoutMs: config.electionTimeoutMs,
     preVote: config.preVote,
+    fastFailover: config.fastFailover,
     corruptCheckMs: config.corruptCheckTimeMs,
     compactHashCheckMs: config.featureGates.CompactHashCheck ? config.compactHashCheckTimeMs : 0,
     fastLeaseKeepAlive: config.featureGates.FastLeaseKeepAlive,

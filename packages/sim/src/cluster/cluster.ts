@@ -248,6 +248,7 @@ export class SimulatedCluster {
     if (life === null) return;
     this.counts.crashes++;
     this.#note(`${member.name} ${kind === "power" ? "loses power" : "is killed"}: ${why}`);
+    if (kind === "exit") this.#options.network.processExits(member.host);
     this.#end(member, life);
     member.disk.crash(kind);
     member.content.crash(kind);

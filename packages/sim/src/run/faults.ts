@@ -149,11 +149,23 @@ export class Faults {
     }
     for (const [from, to] of cuts) network.cut(from, to);
     const durationMs = 50 + random.below(random.pick([200, 1500, 4000]));
+    if (random.chance(1, 2)) this.#refuseConnections(cuts);
     this.#note(`cut ${cuts.map((pair) => pair.join(">")).join(" ")} for ${durationMs} ms`);
     this.#after(durationMs, () => {
       for (const [from, to] of cuts) network.heal(from, to);
       this.#note("healed");
     });
+  }
+
+  /** The cut links refuse connections, like a restarting proxy, so live peers appear to be down. */
+  #refuseConnections(cuts: readonly (readonly [string, string])[]): void {
+    const { network } = this.#options;
+    const hosts = new Map(network.hosts.map((host) => [host.name, host]));
+    for (const [from, to] of cuts) {
+      const down = hosts.get(from)!.station;
+      if (down !== null && network.isCut(to, from)) network.reportDown(hosts.get(to)!, down);
+    }
+    this.#note("the cut links refuse connections");
   }
 
   // Processes --------------------------------------------------------------------------------

@@ -94,6 +94,7 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
     heartbeatIntervalMs,
     electionTimeoutMs,
     preVote: random.chance(3, 4),
+    fastFailover: seed % 5 !== 1,
     forceNewCluster: false,
     initialElectionTickAdvance: random.chance(2, 3),
     strictReconfigCheck: random.chance(1, 3),

@@ -135,6 +135,25 @@ export class Network {
     this.#link(b, a).healedMs = this.scheduler.nowMs;
   }
 
+  /** Reports to the member on `observer` that the streams to `down` closed and dials are refused. */
+  reportDown(observer: Host, down: Station): void {
+    const { station } = observer;
+    if (station === null || station === down) return;
+    this.scheduler.after(3 * this.settings.meanDelayMs, () => {
+      if (observer.station !== station) return;
+      station.process.deliver(() => station.receiver.reportDown(down.memberId));
+    });
+  }
+
+  /** The member's process exits while its host stays up, so reachable peers see resets. */
+  processExits(host: Host): void {
+    if (host.station === null) return;
+    for (const peer of this.#hosts.values()) {
+      if (this.isCut(host.name, peer.name) || this.isCut(peer.name, host.name)) continue;
+      this.reportDown(peer, host.station);
+    }
+  }
+
   isCut(from: string, to: string): boolean {
     return this.#link(from, to).isCut;
   }

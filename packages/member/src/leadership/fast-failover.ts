@@ -1,0 +1,109 @@
+/**
+ * Starts an election as soon as the leader's process is known to have exited, instead of after an
+ * election timeout. docs/decisions/0012-fast-failover.md.
+ *
+ * The member forgets the leader, so that it grants pre-votes, and starts a pre-vote itself after a
+ * short delay. A member that still receives from the leader ignores the pre-vote, so the leader is
+ * replaced only if a quorum has lost it. Raft's election timer keeps running as the fallback.
+ */
+
+import type { Clock, TimerHandle, Timers } from "@kvorum/base";
+import { allVoters, type RawNode } from "@kvorum/raft";
+import type { Logger } from "@kvorum/telemetry";
+import type { MemberSettings } from "../common/member-options.ts";
+import type { EffectLoop } from "../log/effect-loop.ts";
+import type { PeerLinks } from "../peers/peer-links.ts";
+
+// The delays are fractions of the heartbeat interval, which operators scale to their network.
+/** Time for the other followers to notice the exit too. */
+const FIRST_DELAY = 1 / 20;
+/** Added for each voter that campaigns earlier, to avoid a split vote. */
+const STAGGER = 1 / 4;
+/** Before the first retry. It doubles for each further one. */
+const RETRY_DELAY = 1 / 2;
+
+export interface FastFailoverOptions {
+  readonly id: bigint;
+  readonly node: RawNode;
+  readonly loop: Pick<EffectLoop, "run">;
+  readonly links: Pick<PeerLinks, "hasQuorumSince" | "isActive">;
+  readonly clock: Clock;
+  readonly timers: Timers;
+  readonly settings: Pick<
+    MemberSettings,
+    "fastFailover" | "preVote" | "heartbeatIntervalMs" | "electionTimeoutMs"
+  >;
+  readonly logger: Logger;
+}
+
+export class FastFailover {
+  readonly #options: FastFailoverOptions;
+  /** The last term whose leader this member forgot, and when. */
+  #lost: { readonly term: number; readonly atMs: number } | null = null;
+  #timer: TimerHandle | null = null;
+
+  constructor(options: FastFailoverOptions) {
+    this.#options = options;
+  }
+
+  /** Whether the current term's election may have started before an election timeout had passed. */
+  get wasElectionEarly(): boolean {
+    return this.#lost !== null && this.#options.node.term === this.#lost.term + 1;
+  }
+
+  /** Handles the transport's report that a peer is down. Returns true if it starts a failover. */
+  peerDown(peerId: bigint): boolean {
+    const { node, loop, links, clock, settings, logger } = this.#options;
+    // Without pre-vote, a single follower's campaign would raise the term and depose the leader.
+    if (!settings.fastFailover || !settings.preVote || node.lead !== peerId) return false;
+    const atMs = clock.monotonicMs();
+    // If the other links are down too, the cause is more likely the network or a shared proxy.
+    if (!links.hasQuorumSince(atMs)) return false;
+    logger.info("leader closed all streams and refuses connections; starting fast failover", {
+      "leader-id": peerId.toString(16),
+    });
+    this.#lost = { term: node.term, atMs };
+    loop.run(() => node.forgetLeader());
+    this.#campaignAfter(
+      settings.heartbeatIntervalMs * (FIRST_DELAY + STAGGER * this.#earlierVotersCount()),
+      settings.heartbeatIntervalMs * RETRY_DELAY,
+    );
+    return true;
+  }
+
+  stop(): void {
+    this.#timer?.cancel();
+  }
+
+  /** Higher IDs campaign first, because raft resolves concurrent pre-votes in their favor. */
+  #earlierVotersCount(): number {
+    const { id, node, links } = this.#options;
+    const voters = allVoters(node.status().configuration);
+    return voters.filter((voter) => voter > id && links.isActive(voter)).length;
+  }
+
+  #campaignAfter(delayMs: number, retryDelayMs: number): void {
+    const { node, loop, timers } = this.#options;
+    this.#timer?.cancel();
+    this.#timer = timers.after(delayMs, () => {
+      if (!this.#shouldCampaign()) return;
+      loop.run(() => node.campaign());
+      // Followers that have not noticed the exit yet ignore the pre-vote.
+      this.#campaignAfter(retryDelayMs, 2 * retryDelayMs);
+    });
+  }
+
+  /** False once a leader is known, an election has started, or a link that it needs was broken. */
+  #shouldCampaign(): boolean {
+    const { node, links, clock, settings } = this.#options;
+    const lost = this.#lost;
+    return (
+      lost !== null &&
+      !node.isLearner &&
+      node.lead === 0n &&
+      node.term === lost.term &&
+      clock.monotonicMs() - lost.atMs < settings.electionTimeoutMs &&
+      links.hasQuorumSince(lost.atMs)
+    );
+  }
+}
