@@ -1,4 +1,5 @@
-// House rules of the documents: links lead somewhere, files that are named exist, tables are whole.
+// Checks the Markdown documents: links and anchors resolve, the files and flags that they name exist,
+// tables are not split, and the manual's shell examples are run by a test.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
@@ -22,7 +23,7 @@ function documents() {
   ].map((path) => join(root, path));
 }
 
-/** All files and folders of the sources, by their paths from the root. */
+/** Lists all source files and directories, relative to the repository root. */
 function sources(folder = root) {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     if (["node_modules", "dist", ".git"].includes(entry.name)) return [];
@@ -31,7 +32,7 @@ function sources(folder = root) {
   });
 }
 
-/** Tells whether the npm package, and with it every release, has a path of the sources. */
+/** Returns a predicate for whether a path is included in the npm package, and so in every release. */
 function releasedFiles() {
   const { files } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const patterns = ["README.md", "LICENSE", ...files.filter((name) => !name.startsWith("!"))].map(
@@ -41,8 +42,8 @@ function releasedFiles() {
 }
 
 /**
- * What a document may call the files. A name may leave out what its reader knows: `packages`, and for
- * files of the package whose README it is, the package and the folder; elsewhere these of any file.
+ * Returns the names by which a document may refer to files. A name may omit `packages/`. It may omit
+ * any leading directories too, but in a package's README only for that package's files.
  */
 function namesFor(document, paths) {
   const home = relative(root, dirname(document));
@@ -57,20 +58,60 @@ function namesFor(document, paths) {
   return names;
 }
 
-/** @param report - takes a file and what is wrong with it */
+/** Returns the anchors of a document's headings, as GitHub derives them. */
+function anchorsOf(file) {
+  const prose = readFileSync(file, "utf8").replace(/^```.*?^```/gms, "");
+  return [...prose.matchAll(/^#+ (.*)/gm)].map(([, title]) =>
+    title
+      .toLowerCase()
+      .replace(/[^\w -]/g, "")
+      .replaceAll(" ", "-"),
+  );
+}
+
+/** Returns the concatenated contents of the files whose paths match. */
+function textOf(paths, pattern) {
+  const matching = paths.filter((path) => pattern.test(path));
+  return matching.map((path) => readFileSync(join(root, path), "utf8")).join("\n");
+}
+
+/** Checks that the flags in a manual page exist, and that a test runs its `sh` blocks. */
+function checkCommands(file, text, { words, tests }, report) {
+  const commands = text
+    .replaceAll("\\\n", " ")
+    .match(/(?:`--|\b(?:etcd|etcdctl|etcdutl|kvorum) )[^`|\n]*/g);
+  for (const [, flag] of (commands ?? [])
+    .join("\n")
+    .matchAll(/(?<![\w-])--([a-z][\w-]*\w)(?![\w*-])/g)) {
+    if (!words.has(flag)) report(file, `names the flag --${flag}, which does not exist`);
+  }
+  if (/^```sh$/m.test(text) && !tests.includes(`${relative(root, file)}"`)) {
+    report(file, "no test runs its sh blocks");
+  }
+}
+
+/** @param report - called with a file and a description of each problem. */
 export function checkDocuments(report) {
   const paths = sources();
   const isReleased = releasedFiles();
+  const code = {
+    words: new Set(textOf(paths, /(?<!\.test)\.(ts|mjs|cjs)$/).match(/[a-z][\w-]*/g)),
+    tests: textOf(paths, /\.test\.ts$/),
+  };
   for (const file of documents()) {
     const known = namesFor(file, paths);
     const text = readFileSync(file, "utf8");
-    if (/\n\n\|.*\n(?!\|[ :-]*-)/.test(text)) report(file, "a blank line cuts a table");
-    for (const [, target] of text.matchAll(/\]\(([^)#\s]+)(?:#[^)]*)?\)/g)) {
+    if (/\n\n\|.*\n(?!\|[ :-]*-)/.test(text)) report(file, "a blank line splits a table");
+    if (/^(README|docs\/[^/]+)\.md$/.test(relative(root, file)))
+      checkCommands(file, text, code, report);
+    for (const [, target, anchor] of text.matchAll(/\]\(([^)#\s]*)(?:#([^)]*))?\)/g)) {
       if (/^[a-z]+:/.test(target)) continue;
-      const path = join(dirname(file), target);
+      const path = target === "" ? file : join(dirname(file), target);
       if (!existsSync(path)) report(file, `dead link ${target}`);
+      else if (anchor !== undefined && !anchorsOf(path).includes(anchor))
+        report(file, `dead link ${target}#${anchor}`);
       else if (isReleased(file) && !isReleased(path))
-        report(file, `links to ${target}, which releases leave out`);
+        report(file, `links to ${target}, which is not included in releases`);
     }
     const prose = text.replace(/^```.*?^```/gms, "");
     for (const [, name] of prose.matchAll(
@@ -78,7 +119,7 @@ export function checkDocuments(report) {
     )) {
       const isBuilt = name.includes("dist/") || name.endsWith(".cjs") || name.endsWith(".js");
       if (!isBuilt && !known.has(name.replace(/\/$/, "")))
-        report(file, `names ${name}, which is not there`);
+        report(file, `names ${name}, which does not exist`);
     }
   }
 }

@@ -55,6 +55,22 @@ test("the operators' manual works from the first start to the way back to Go", {
   assert.match(printed, /etcd_server_has_leader 1\n/);
 });
 
+for (const [page, expected] of [
+  ["docs/concepts.md", /\nblue\nSUCCESS\n.*"Count" : 0\n$/s],
+  ["docs/migration.md", /^OK\n/],
+  ["docs/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
+  ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\n$/],
+] as const) {
+  test(`the commands in ${page} work`, { skip }, () => {
+    assert.match(runPage({ page, before: "ip link set lo up" }), expected);
+  });
+}
+
+test("the generated reference pages are up to date", () => {
+  const script = join(repositoryRoot, "scripts/generate-docs.mjs");
+  assert.equal(execFileSync(process.execPath, [script, "--check"], { encoding: "utf8" }), "");
+});
+
 test("the backup manual's commands restore the data", { skip }, () => {
   const printed = runPage({ page: "docs/backup.md", before: "ip link set lo up" });
   assert.match(printed, /greeting\nhello\n$/);

@@ -1,0 +1,96 @@
+# Prometheus alert rules for Kvorum. They assume that each cluster is scraped as one job.
+# The rules of an optional feature match nothing while that feature is off.
+groups:
+  - name: kvorum
+    rules:
+      - alert: EtcdMemberDown
+        expr: up == 0 and on (job) count by (job) (last_over_time(etcd_server_has_leader[1d]))
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped."
+      - alert: EtcdNoLeader
+        expr: etcd_server_has_leader == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} has no leader. The cluster may have lost its quorum."
+      - alert: EtcdFrequentLeaderChanges
+        expr: increase(etcd_server_leader_changes_seen_total[1h]) > 4
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The leader of {{ $labels.job }} changes often. Check the disks, the CPU and the network."
+      - alert: EtcdProposalsFailing
+        expr: rate(etcd_server_proposals_failed_total[5m]) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Writes on {{ $labels.instance }} are rejected or time out."
+      - alert: EtcdSlowWalFsync
+        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The 99th percentile of WAL fsync on {{ $labels.instance }} exceeds 100 ms."
+      - alert: EtcdSlowStoreCommit
+        expr: histogram_quantile(0.99, rate(etcd_disk_backend_commit_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The 99th percentile of store commits on {{ $labels.instance }} exceeds 250 ms."
+      - alert: EtcdSlowPeer
+        expr: histogram_quantile(0.99, rate(etcd_network_peer_round_trip_time_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The round trip from {{ $labels.instance }} to {{ $labels.To }} exceeds the default heartbeat interval."
+      - alert: EtcdQuotaNearlyFull
+        expr: etcd_mvcc_db_total_size_in_bytes / (etcd_server_quota_backend_bytes > 0) > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The store of {{ $labels.instance }} exceeds 80 % of its quota. Compact and defragment it."
+      - alert: EtcdAlarmActive
+        expr: etcd_debugging_server_alarms > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.job }} has an active alarm. Run etcdctl alarm list."
+      - alert: EtcdFileDescriptorsNearlyExhausted
+        expr: process_open_fds / process_max_fds > 0.8 and on (instance) etcd_server_has_leader
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors."
+      - alert: KvorumHeapRejections
+        expr: increase(kvorum_heap_rejections_total[10m]) > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} rejects requests because its heap is nearly full."
+      - alert: KvorumEventLoopBlocked
+        expr: kvorum_event_loop_longest_hold_seconds > 0.1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The event loop of {{ $labels.instance }} is blocked for more than 100 ms by {{ $labels.cause }}."
+      - alert: KvorumExtensionFailing
+        expr: increase(kvorum_extension_failures_total[10m]) > 0
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An extension on {{ $labels.instance }} keeps failing. See the log."
