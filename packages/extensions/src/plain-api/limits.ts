@@ -26,6 +26,8 @@ export const MAX_UNSENT_BYTES = 256 << 20;
 /** A client that reads nothing of a pending response for this long is disconnected. */
 export const OUTPUT_STALL_MS = 60_000;
 
+/** The copies of a watch message that exist until it is sent: protobuf, JSON and the joined events. */
+export const FEED_COPIES = 3;
 /** Prefixes in one watch. */
 export const MAX_WATCH_PREFIXES = 16;
 /** A revision that is larger than this is sent as several events. */

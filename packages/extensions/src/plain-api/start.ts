@@ -1,17 +1,18 @@
 import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
 import type { Flags } from "./flags.ts";
-import { Dispatcher } from "./http/dispatcher.ts";
-import { API_PREFIX } from "./limits.ts";
+import { Dispatcher, rejectEarly } from "./http/dispatcher.ts";
+import { API_PREFIX, MAX_UNSENT_BYTES } from "./limits.ts";
 import { routesOf } from "./routes/index.ts";
 
-export function start(host: ExtensionHost<Flags>): void {
+/** @param maxUnsentBytes - lowered by tests. */
+export function start(host: ExtensionHost<Flags>, maxUnsentBytes = MAX_UNSENT_BYTES): void {
   const isReadOnly = host.flags["plain-api-read-only"];
   // Created by the first request, when every extension has added its routes.
   let dispatcher: Dispatcher | undefined;
   const handle = (exchange: HttpExchange, _path: string, query: string): Promise<void> => {
-    dispatcher ??= new Dispatcher(host, routesOf(host), { isReadOnly });
+    dispatcher ??= new Dispatcher(host, routesOf(host), { isReadOnly, maxUnsentBytes });
     return dispatcher.handle(exchange, query);
   };
   // Raw, because cleaning `/keys//a` would name another key, and etcd's CORS default is unsafe.
-  host.serveHttp(`${API_PREFIX}/`, handle, { isRaw: true });
+  host.serveHttp(`${API_PREFIX}/`, handle, { isRaw: true, reject: rejectEarly });
 }

@@ -72,7 +72,7 @@ export class PlainClient {
       .on("error", () => {})
       [Symbol.asyncIterator]();
     return async (): Promise<StreamEvent | null> => {
-      const fields: Record<string, string> = {};
+      let fields: Record<string, string> = {};
       for (;;) {
         const { value: line, done } = await lines.next();
         if (done === true) return null;
@@ -80,6 +80,7 @@ export class PlainClient {
         if (line === "" && event !== undefined) {
           return { event, ...(id === undefined ? {} : { id }), data: JSON.parse(data!) };
         }
+        if (line === "") fields = {};
         const [, name = "", value = ""] = /^(\w+): (.*)$/s.exec(line) ?? [];
         fields[name] = value;
       }

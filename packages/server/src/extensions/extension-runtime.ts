@@ -240,17 +240,18 @@ export class ExtensionRuntime {
       throw new LocalCallError(status, message);
     }
     const origin = originOf(member, caller);
-    this.#apis.set(origin.peer, api);
+    if (!this.#chain.isEmpty) this.#apis.set(origin.peer, api);
     return new LocalCall(route, origin);
   }
 }
 
 function originOf(member: GrpcMember, caller: LocalCaller): LocalCallOrigin {
-  const { address = "local", identity, maxResponseBytes, metadata = [] } = caller;
+  const { address = "local", admit, identity, maxResponseBytes, metadata = [] } = caller;
   const peer: Peer = { address, tlsCommonName: null };
   if (identity !== undefined) member.callers.assign(peer, identity);
   return {
     peer,
+    admit,
     maxResponseBytes,
     metadata: (name) => metadata.find(([key]) => key === name)?.[1],
   };

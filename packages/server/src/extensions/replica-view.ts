@@ -18,6 +18,11 @@ export interface LocalCaller {
   readonly metadata?: readonly (readonly [name: string, value: string])[] | undefined;
   /** A larger unary response fails the call instead of being buffered. */
   readonly maxResponseBytes?: number | undefined;
+  /**
+   * Called before each message of a stream is queued. Returning false fails the call and drops its
+   * queue. Backpressure alone is no bound, because a watch queues a revision whole.
+   */
+  readonly admit?: ((messageBytes: number) => boolean) | undefined;
 }
 
 export interface UserAccess {

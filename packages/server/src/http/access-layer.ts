@@ -6,6 +6,7 @@
 
 import type { HttpExchange } from "./exchange.ts";
 import { plainError } from "./plain-response.ts";
+import type { RouteOptions } from "./route-table.ts";
 
 export interface AccessRules {
   /** Allowed Host header values on plaintext connections. `*` or an empty list allows all. */
@@ -68,11 +69,17 @@ const COMMON_NAME_IGNORED =
 /**
  * Applies the access rules. If they reject the request, sends the error response and returns false.
  */
-export function admit(exchange: HttpExchange, path: string, rules: AccessRules): boolean {
+export function admit(
+  exchange: HttpExchange,
+  path: string,
+  rules: AccessRules,
+  reject?: RouteOptions["reject"],
+): boolean {
   const { isSecure, tlsCommonName } = exchange;
   const host = exchange.header("host") ?? "";
   const rejection = accessRefusal({ isSecure, host, tlsCommonName }, path, rules);
-  if (rejection !== null) plainError(exchange, rejection.status, rejection.text);
+  if (rejection?.status === 421 && reject !== undefined) reject(exchange, "host");
+  else if (rejection !== null) plainError(exchange, rejection.status, rejection.text);
   return rejection === null;
 }
 

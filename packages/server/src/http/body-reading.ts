@@ -16,12 +16,13 @@ export class BodyReading {
 
   /**
    * Calls back once with the body, or with null if it exceeds `maxBytes`. Does not call back if the
-   * client disconnects or stalls, or if the shared limit is reached, which results in a 503.
+   * client disconnects or stalls, or if the shared limit is reached, which calls `evicted` instead.
    */
   read(
     exchange: HttpExchange,
     done: (body: Buffer | null) => void,
     maxBytes = MAX_BODY_BYTES,
+    evicted = (): void => plainError(exchange, 503, "503 Service Unavailable"),
   ): void {
     const chunks: Uint8Array[] = [];
     let sizeBytes = 0;
@@ -39,7 +40,7 @@ export class BodyReading {
     const incomplete = {
       remoteAddress: exchange.remoteAddress,
       giveWay: () => {
-        if (finish() !== null) plainError(exchange, 503, "503 Service Unavailable");
+        if (finish() !== null) evicted();
       },
     };
     exchange.onGone(finish);

@@ -30,12 +30,12 @@ export interface ClientFrontendOptions {
 /** The handler of client listeners. */
 export function clientFrontend({ access, health, routes }: ClientFrontendOptions): HttpHandler {
   return (exchange) => {
-    const target = targetOf(exchange);
+    const target = targetOf(exchange, routes);
     if (target === null) return;
     const { query } = target;
     const path = currentPath(target.path);
-    if (!admit(exchange, path, access)) return;
     const route = routes.find(path);
+    if (!admit(exchange, path, access, route?.reject)) return;
     if (route?.isRaw === true) {
       route.handler(exchange, path, query);
       return;
@@ -119,10 +119,12 @@ export function peerFrontend(options: PeerFrontendOptions): HttpHandler {
 }
 
 /** Parses the request target. If it is invalid, responds with 400 and returns null. */
-function targetOf(exchange: HttpExchange): RequestPath | null {
+function targetOf(exchange: HttpExchange, routes?: RouteTable): RequestPath | null {
   const target = parseTarget(exchange.target);
   if (target === null || (target.path === "*" && exchange.method !== "OPTIONS")) {
-    badRequest(exchange);
+    const reject = routes?.find(exchange.target)?.reject;
+    if (reject === undefined) badRequest(exchange);
+    else reject(exchange, "target");
     return null;
   }
   return target;

@@ -12,6 +12,11 @@ export interface RouteOptions {
    * CORS headers of `--cors` and the response to OPTIONS. `--host-whitelist` still applies.
    */
   readonly isRaw?: boolean;
+  /**
+   * Sends the error response, instead of etcd's plain text, for a request that does not reach the
+   * handler because its path is malformed or `--host-whitelist` rejects it.
+   */
+  readonly reject?: (exchange: HttpExchange, reason: "target" | "host") => void;
 }
 
 export interface HttpRoute extends RouteOptions {

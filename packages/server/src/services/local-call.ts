@@ -38,6 +38,7 @@ export interface LocalStream {
 export interface LocalCallOrigin {
   readonly peer: Peer;
   readonly maxResponseBytes?: number | undefined;
+  readonly admit?: ((messageBytes: number) => boolean) | undefined;
   metadata(name: string): string | undefined;
 }
 
@@ -115,10 +116,16 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
     }
   }
 
-  async unary(request: Uint8Array): Promise<Uint8Array> {
-    this.write(request);
-    for await (const message of this.responses()) return message;
-    throw new LocalCallError(GrpcStatus.Canceled, "context canceled");
+  unary(request: Uint8Array): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      this.#wake = () => {
+        const message = this.#responses[0];
+        if (message !== undefined) resolve(message);
+        else reject(this.#error ?? new LocalCallError(GrpcStatus.Canceled, "context canceled"));
+      };
+      if (this.isOpen) this.write(request);
+      else this.#wake();
+    });
   }
 
   #deliver(...messages: (Uint8Array | null)[]): void {
@@ -193,11 +200,11 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
   }
 
   send(message: Uint8Array): boolean {
-    return this.#enqueue(new Uint8Array(message));
+    return !this.#admits(message.length) || this.#enqueue(new Uint8Array(message));
   }
 
   sendJoined(head: Uint8Array, body: Uint8Array): boolean {
-    return this.#enqueue(concatBytes([head, body]));
+    return !this.#admits(head.length + body.length) || this.#enqueue(concatBytes([head, body]));
   }
 
   end(): void {
@@ -214,13 +221,27 @@ export class LocalCall implements LocalStream, UnaryCall, StreamCall {
     const { maxResponseBytes = Number.POSITIVE_INFINITY } = this.#origin;
     if (messageBytes <= maxResponseBytes || !this.isOpen) return false;
     const message = `the response has ${messageBytes} bytes, but the limit is ${maxResponseBytes}`;
-    this.#error = new LocalCallError(GrpcStatus.ResourceExhausted, message, {
-      isResponseTooLarge: true,
-    });
+    this.#abort(
+      new LocalCallError(GrpcStatus.ResourceExhausted, message, { isResponseTooLarge: true }),
+    );
+    return true;
+  }
+
+  #abort(error: LocalCallError): void {
+    this.#error = error;
+    this.#responses.length = 0;
     this.#close();
     // Deferred, because handlers do not expect a cancellation while they are responding.
     queueMicrotask(() => this.#onCancel("canceled"));
-    return true;
+  }
+
+  /** Returns whether a message of this size may be queued. If not, the call is closed. */
+  #admits(messageBytes: number): boolean {
+    if (this.isOpen && this.#origin.admit?.(messageBytes) === false)
+      this.#abort(
+        new LocalCallError(GrpcStatus.ResourceExhausted, "too many responses are unread"),
+      );
+    return this.isOpen;
   }
 
   #enqueue(message: Uint8Array): boolean {

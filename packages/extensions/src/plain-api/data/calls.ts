@@ -60,11 +60,15 @@ export class Calls {
   }
 
   /** Opens a call. Pass it to `responses`, which also closes it. @throws Problem if canceled. */
-  open(path: string, options: CallOptions & Pick<LocalCaller, "identity"> = {}): LocalStream {
+  open(
+    path: string,
+    options: CallOptions & Pick<LocalCaller, "admit" | "identity"> = {},
+  ): LocalStream {
     this.throwIfCanceled();
     const { address, identity, metadata = [] } = this.caller;
     const stream = this.host.openCall(path, {
       address,
+      admit: options.admit,
       identity: options.identity ?? identity,
       metadata: options.isStale === true ? metadata : [...metadata, ["hasleader", "true"]],
       maxResponseBytes: MAX_CALL_RESPONSE_BYTES,

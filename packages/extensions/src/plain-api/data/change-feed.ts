@@ -8,7 +8,12 @@
 import { watchMethod } from "@kvorum/client";
 import type * as pb from "@kvorum/proto/etcdserverpb";
 import type { LocalStream } from "@kvorum/server/extension";
-import { MAX_EVENT_BYTES, PERMISSION_CHECK_INTERVAL_MS, PROGRESS_RETRY_MS } from "../limits.ts";
+import {
+  FEED_COPIES,
+  MAX_EVENT_BYTES,
+  PERMISSION_CHECK_INTERVAL_MS,
+  PROGRESS_RETRY_MS,
+} from "../limits.ts";
 import { Problem } from "../problems.ts";
 import type { Calls } from "./calls.ts";
 import { type ChangeOptions, changeJson } from "./encoding.ts";
@@ -20,6 +25,13 @@ export interface FeedOptions extends ChangeOptions {
   readonly intervals: readonly Interval[];
   /** Report the changes after this revision. */
   readonly after: number;
+  readonly memory: ResponseMemory;
+}
+
+/** Accounts for the memory that a response holds before it is written. */
+export interface ResponseMemory {
+  /** Adds `bytes`, which may be negative. Returns false once the response has been evicted. */
+  hold(bytes: number): boolean;
 }
 
 /** The changes of one revision. With no changes, it only reports progress up to `revision`. */
@@ -74,12 +86,15 @@ export class ChangeFeed {
 
   async *#follow(): AsyncGenerator<readonly FeedItem[], void, void> {
     const calls = this.#calls;
-    const { after, intervals, previous = false } = this.#options;
+    const { after, intervals, memory, previous = false } = this.#options;
     const user = (await accessOf(calls))?.user;
     if (user !== undefined) this.#asUser = calls.detached({ user });
     await this.#checkPermission();
     const identity = intervals.length > 1 ? "system" : undefined;
-    const stream = calls.open(watchMethod.path, { identity });
+    const stream = calls.open(watchMethod.path, {
+      identity,
+      admit: (bytes) => memory.hold(FEED_COPIES * bytes),
+    });
     this.#stream = stream;
     const covering = { start: intervals[0]!.start, end: intervals.at(-1)!.end };
     // A watcher that starts in the future reports no progress, so start one revision early if possible.
@@ -94,17 +109,15 @@ export class ChangeFeed {
     stream.write(watchMethod.encode({ createRequest }));
     const stopChecking = this.#checkPeriodically();
     try {
-      for await (const response of calls.responses(stream, watchMethod.decode)) {
+      for await (const message of calls.responses(stream, (bytes) => bytes)) {
+        const response = watchMethod.decode(message);
         if (response.compactRevision !== 0) throw new Problem("Compacted");
         if (response.canceled) throw new Problem("Unavailable", response.cancelReason);
         await this.#checkPermission();
-        if (response.created) {
-          yield [];
-          if (this.#isFinishing) this.requestProgress();
-          continue;
-        }
-        yield await calls.host.runSliced(this.#itemsOf(response));
-        if (this.#isFinishing && response.events.length === 0) return;
+        yield response.created ? [] : await calls.host.runSliced(this.#itemsOf(response));
+        if (!memory.hold(-FEED_COPIES * message.length)) throw new Problem("TooManyRequests");
+        if (this.#isFinishing && response.created) this.requestProgress();
+        else if (this.#isFinishing && response.events.length === 0) return;
       }
       throw new Problem("Stopped");
     } finally {

@@ -12,7 +12,7 @@ const PRIVATE_SUFFIX = /\.(localhost|local|internal|svc)$/;
 
 const ALLOWED_HEADERS = "Authorization, Content-Type, If-Match, If-None-Match, Last-Event-ID";
 const EXPOSED_HEADERS =
-  "ETag, Link, Retry-After, Kvorum-Revision, Kvorum-Create-Revision, Kvorum-Version, Kvorum-Lease";
+  "ETag, Link, Location, Retry-After, Kvorum-Revision, Kvorum-Create-Revision, Kvorum-Version, Kvorum-Lease";
 
 /** A browser must never render a stored value, and no cache may keep one. */
 export function setSafetyHeaders(exchange: HttpExchange): void {
@@ -25,6 +25,7 @@ export class BrowserGuard {
   readonly #host: Pick<ExtensionHost, "replica">;
   readonly #origins: ReadonlySet<string>;
   readonly #hostNames: ReadonlySet<string>;
+  #lastAllowedHost: string | null = null;
 
   constructor(host: Pick<ExtensionHost, "config" | "replica">) {
     const { advertiseClientUrls, corsOrigins, hostWhitelist, listenClientUrls } = host.config;
@@ -63,10 +64,14 @@ export class BrowserGuard {
 
   /** A rebound page sends no Origin, so this check also applies to reads. */
   #checkHost(exchange: HttpExchange, host: string): void {
+    if (host === this.#lastAllowedHost) return;
     if (exchange.isSecure || this.#host.replica.isAuthEnabled) return;
     const name = host.replace(/:\d*$/, "").replace(/^\[(.*)]$/, "$1");
     const isSafe = !name.includes(".") || isIP(name) !== 0 || PRIVATE_SUFFIX.test(name);
-    if (isSafe || this.#hostNames.has(name)) return;
+    if (isSafe || this.#hostNames.has(name)) {
+      this.#lastAllowedHost = host;
+      return;
+    }
     throw new Problem(
       "UnknownHost",
       `host ${JSON.stringify(name)} is not allowed without TLS or auth; add it to --host-whitelist`,

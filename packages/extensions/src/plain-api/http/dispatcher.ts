@@ -9,11 +9,18 @@ import { BrowserGuard, setSafetyHeaders } from "./browser-guard.ts";
 import { identify } from "./credentials.ts";
 import { beginEventStream, endWithProblem } from "./event-stream.ts";
 import { OutputBudget, ResponseOutput } from "./output.ts";
+import { malformedEscape } from "./parameters.ts";
 import type { Reply, Route } from "./route.ts";
 import { type Match, Router } from "./router.ts";
 
 const NO_BODY = Buffer.alloc(0);
+const PROBLEM_TYPE = "application/problem+json";
 const PATH = RegExp(`^(?:\\w+://[^/]*)?${API_PREFIX}([^?#]*)`);
+
+export interface DispatcherOptions {
+  readonly isReadOnly: boolean;
+  readonly maxUnsentBytes: number;
+}
 
 export class Dispatcher {
   readonly #host: ExtensionHost;
@@ -24,12 +31,12 @@ export class Dispatcher {
   readonly #isReadOnly: boolean;
   readonly #longLived = new Set<Calls>();
 
-  constructor(host: ExtensionHost, routes: readonly Route[], options: { isReadOnly: boolean }) {
+  constructor(host: ExtensionHost, routes: readonly Route[], options: DispatcherOptions) {
     this.#host = host;
     this.#router = new Router(routes);
     this.#guard = new BrowserGuard(host);
     this.#bodies = new BodyReading(host.timers);
-    this.#budget = new OutputBudget(host.timers);
+    this.#budget = new OutputBudget(host.timers, options.maxUnsentBytes);
     this.#isReadOnly = options.isReadOnly;
     host.stopping.addEventListener("abort", () => {
       for (const calls of this.#longLived) calls.cancel(new Problem("Stopped"));
@@ -86,9 +93,11 @@ export class Dispatcher {
         isReadOnly,
       });
       if (reply === null) return;
+      output.release();
       if (!route.isPublic) this.#setRevision(exchange, calls);
       send(exchange, output, reply);
     } catch (error) {
+      output.release();
       if (calls.revision > 0 && !exchange.hasBegun && !route.isEventStream)
         this.#setRevision(exchange, calls);
       throw withHorizon(calls, error);
@@ -101,13 +110,15 @@ export class Dispatcher {
     exchange.setHeader("Kvorum-Revision", String(calls.revision || this.#host.replica.revision));
   }
 
-  /** Stays pending if the client disconnects or stalls. @throws Problem RequestTooLarge */
+  /** Stays pending if the client disconnects or stalls. @throws Problem */
   async #readBody(exchange: HttpExchange, route: Route): Promise<Buffer> {
     const { maxRequestBytes } = this.#host.config;
     const maxBytes = route.body === "raw" ? maxRequestBytes : JSON_BODY_FACTOR * maxRequestBytes;
-    const body = await new Promise<Buffer | null>((resolve) =>
-      this.#bodies.read(exchange, resolve, maxBytes),
-    );
+    const body = await new Promise<Buffer | null>((resolve, reject) => {
+      const evicted = () =>
+        reject(new Problem("TooManyRequests", "too many uploads are incomplete"));
+      this.#bodies.read(exchange, resolve, maxBytes, evicted);
+    });
     if (body !== null) return body;
     throw new Problem(
       "RequestTooLarge",
@@ -134,12 +145,30 @@ export class Dispatcher {
       if (status === 429 || status === 503) exchange.setHeader("Retry-After", "1");
       send(exchange, output, {
         status,
-        contentType: "application/problem+json",
+        contentType: PROBLEM_TYPE,
         body: `${JSON.stringify(problem)}\n`,
         headers: problem.options.headers ?? {},
       });
     }
   }
+}
+
+/** Responds to a request that the server rejects before it reaches the dispatcher. */
+export function rejectEarly(exchange: HttpExchange, reason: "target" | "host"): void {
+  const problem =
+    reason === "target"
+      ? malformedEscape()
+      : new Problem("UnknownHost", "the Host header is not listed in --host-whitelist");
+  setSafetyHeaders(exchange);
+  exchange.setHeader("Content-Type", PROBLEM_TYPE);
+  exchange.respond(problem.status, `${JSON.stringify(problem)}\n`);
+}
+
+/** A browser must never render a stored value, and no cache may keep one. */
+function setSafetyHeaders(exchange: HttpExchange): void {
+  exchange.setHeader("X-Content-Type-Options", "nosniff");
+  exchange.setHeader("Content-Security-Policy", "default-src 'none'; sandbox");
+  exchange.setHeader("Cache-Control", "no-store, no-transform");
 }
 
 function send(exchange: HttpExchange, output: ResponseOutput, reply: Reply): void {

@@ -13,7 +13,12 @@ export function beginEventStream(
   // Keeps nginx from buffering the stream.
   exchange.setHeader("X-Accel-Buffering", "no");
   output.begin("text/event-stream", revision);
-  exchange.write(`retry: ${RECONNECT_DELAY_MS}\n\n`);
+  // By the HTML standard, each stream starts with an empty ID. Without this line, a stream that fails
+  // before its first ID would make a strict client lose its position.
+  const position = /^\d+$/.exec(exchange.header("last-event-id") ?? "")?.[0];
+  exchange.write(
+    `${position === undefined ? "" : `id: ${position}\n`}retry: ${RECONNECT_DELAY_MS}\n\n`,
+  );
 }
 
 /**

@@ -5,7 +5,6 @@ import { type HttpExchange, IncompleteRequests, OutputStall } from "@kvorum/serv
 import {
   MAX_CONCURRENT_PAGES,
   MAX_CONCURRENT_REMOTE_REQUESTS,
-  MAX_UNSENT_BYTES,
   OUTPUT_STALL_MS,
   TRACKED_RESPONSE_BYTES,
 } from "../limits.ts";
@@ -18,13 +17,16 @@ const SWEEP_INTERVAL_MS = 1000;
 export class OutputBudget {
   readonly timers: Timers;
   readonly remoteRequests = new Slots(MAX_CONCURRENT_REMOTE_REQUESTS);
-  readonly #unsent = new IncompleteRequests(MAX_UNSENT_BYTES);
+  readonly #maxUnsentBytes: number;
+  readonly #unsent: IncompleteRequests;
   readonly #holders = new Set<ResponseOutput>();
   readonly #pages = new Slots(MAX_CONCURRENT_PAGES);
   #isSweepArmed = false;
 
-  constructor(timers: Timers) {
+  constructor(timers: Timers, maxUnsentBytes: number) {
     this.timers = timers;
+    this.#maxUnsentBytes = maxUnsentBytes;
+    this.#unsent = new IncompleteRequests(maxUnsentBytes);
   }
 
   /** Runs `build` when fewer than MAX_CONCURRENT_PAGES other pages are being built. */
@@ -34,9 +36,11 @@ export class OutputBudget {
 
   /** Reserves `bytes` until the client has read them. This may disconnect it or another client. */
   reserve(output: ResponseOutput, bytes: number): void {
-    if (this.#unsent.heldBytes + bytes > MAX_UNSENT_BYTES) this.#sweep();
+    // Capped, so that a client can receive a revision that is larger than the whole budget.
+    const share = Math.min(bytes, this.#maxUnsentBytes / 2);
+    if (this.#unsent.heldBytes + share > this.#maxUnsentBytes) this.#sweep();
     this.#holders.add(output);
-    this.#unsent.book(output, bytes);
+    this.#unsent.book(output, share);
     this.#armSweep();
   }
 
@@ -65,6 +69,8 @@ export class ResponseOutput {
   readonly #exchange: HttpExchange;
   #stall: OutputStall | null = null;
   #isGone = false;
+  #isEvicted = false;
+  #heldBytes = 0;
   #wake = (): void => {};
 
   constructor(exchange: HttpExchange, budget: OutputBudget) {
@@ -83,12 +89,31 @@ export class ResponseOutput {
 
   /** Whether output is still waiting for the client. */
   get isPending(): boolean {
-    return !this.#isGone && this.#exchange.bufferedBytes > 0;
+    return !this.#isGone && this.#heldBytes + this.#exchange.bufferedBytes > 0;
   }
 
   /** Called by the budget when it needs this response's memory. */
   giveWay(): void {
-    this.#exchange.destroy();
+    this.#isEvicted = true;
+    // A response that has not started fails at its next `hold`, with a problem document.
+    if (this.#exchange.hasBegun) this.#exchange.destroy();
+  }
+
+  /**
+   * Accounts for `bytes` that are being prepared for this response; a negative number releases them.
+   * Returns false once the response has been evicted.
+   */
+  hold(bytes: number): boolean {
+    const isTracked = Math.max(this.#heldBytes, this.#heldBytes + bytes) >= TRACKED_RESPONSE_BYTES;
+    this.#heldBytes += bytes;
+    if (isTracked && !this.#isEvicted)
+      this.budget.reserve(this, this.#heldBytes + this.#exchange.bufferedBytes);
+    return !this.#isEvicted;
+  }
+
+  /** Releases everything from `hold`. */
+  release(): void {
+    this.hold(-this.#heldBytes);
   }
 
   respond(status: number, body: string | Uint8Array): void {
@@ -125,6 +150,6 @@ export class ResponseOutput {
     const { timers } = this.budget;
     this.#stall ??= new OutputStall({ exchange: this.#exchange, timers, limitMs: OUTPUT_STALL_MS });
     this.#stall.watch();
-    this.budget.reserve(this, bytes);
+    this.budget.reserve(this, this.#heldBytes + bytes);
   }
 }

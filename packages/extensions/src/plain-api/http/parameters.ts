@@ -1,7 +1,7 @@
 /** Declares query parameters. One declaration yields the parser, its type and its OpenAPI schema. */
 
 import { parseLeaseId } from "../data/encoding.ts";
-import { badRequest } from "../problems.ts";
+import { badRequest, type Problem } from "../problems.ts";
 
 export type JsonSchema = { readonly [keyword: string]: unknown };
 
@@ -129,6 +129,7 @@ export function parseQuery<Declared extends Parameters>(
   declared: Declared,
   query: string,
 ): Query<Declared> {
+  if (query === "") return {};
   const given = new Map<string, Buffer[]>();
   for (const pair of query.split("&")) {
     if (pair === "") continue;
@@ -156,11 +157,14 @@ export function parseQuery<Declared extends Parameters>(
   return parsed as Query<Declared>;
 }
 
+export const malformedEscape = (): Problem =>
+  badRequest("a % must be followed by two hexadecimal digits; write %25");
+
 /** @param text - part of a request target, with one character per byte. @throws Problem BadRequest */
 export function percentDecode(text: string): Buffer {
+  if (!text.includes("%")) return Buffer.from(text, "latin1");
   const decoded = text.replaceAll(/%([0-9a-f]{2})?/gi, (_escape, digits: string | undefined) => {
-    if (digits === undefined)
-      throw badRequest("a % must be followed by two hexadecimal digits; write %25");
+    if (digits === undefined) throw malformedEscape();
     return String.fromCharCode(Number.parseInt(digits, 16));
   });
   return Buffer.from(decoded, "latin1");

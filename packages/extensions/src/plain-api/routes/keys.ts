@@ -4,7 +4,7 @@ import { isUtf8 } from "node:buffer";
 import { kv, lease } from "@kvorum/client";
 import type * as mvccpb from "@kvorum/proto/mvccpb";
 import type { Calls } from "../data/calls.ts";
-import { ChangeFeed } from "../data/change-feed.ts";
+import { ChangeFeed, type ResponseMemory } from "../data/change-feed.ts";
 import { entryJson, type JsonObject, leaseText, quoteKey } from "../data/encoding.ts";
 import { discardLease, grantLease } from "../data/leases.ts";
 import { ofKey } from "../data/ranges.ts";
@@ -54,7 +54,7 @@ export const getKey = route({
     304: { description: "The key has not changed" },
   },
   isLongLived: ({ wait }) => wait !== undefined,
-  async handle({ target: key, query, exchange, calls }) {
+  async handle({ target: key, query, exchange, calls, output }) {
     const { ifMatch, ifNoneMatch } = preconditionsOf(exchange);
     const isUnchanged = (entry: mvccpb.KeyValue) =>
       ifNoneMatch !== undefined && matches(ifNoneMatch, entry.modRevision);
@@ -63,7 +63,8 @@ export const getKey = route({
     }
     let entry = await read(calls, key, query);
     if (query.wait && entry !== undefined && isUnchanged(entry)) {
-      if (await waitForChange(calls, key, query.wait)) entry = await read(calls, key, query);
+      if (await waitForChange(calls, output, key, query.wait))
+        entry = await read(calls, key, query);
     }
     if (entry === undefined) throw await notFound(calls, key, query);
     if (ifMatch !== undefined && !matches(ifMatch, entry.modRevision))
@@ -217,11 +218,17 @@ async function remainingTtl(
 }
 
 /** Returns false if the time runs out first. */
-async function waitForChange(calls: Calls, key: Uint8Array, waitMs: number): Promise<boolean> {
+async function waitForChange(
+  calls: Calls,
+  memory: ResponseMemory,
+  key: Uint8Array,
+  waitMs: number,
+): Promise<boolean> {
   const feed = new ChangeFeed(calls, {
     intervals: [ofKey(key)],
     after: calls.revision,
     maxValueBytes: -1,
+    memory,
   });
   const timer = calls.host.timers.after(waitMs, () => feed.finish());
   try {

@@ -104,12 +104,11 @@ export const getLease = route({
       ),
     ),
   },
-  async handle({ target, query, calls }) {
+  async handle({ target, query, calls, output }) {
     const ID = idOf(target);
-    const { TTL, grantedTTL, keys } = await calls.call(lease.timeToLive, {
-      ID,
-      keys: query.keys === true,
-    });
+    const read = () => calls.call(lease.timeToLive, { ID, keys: query.keys === true });
+    const isLarge = query.keys === true && calls.host.replica.leases.keysCount(ID) > 1;
+    const { TTL, grantedTTL, keys } = await (isLarge ? output.budget.withPageSlot(read) : read());
     if (TTL < 0) throw new Problem("LeaseNotFound");
     const attached =
       query.keys === true ? bytesListField("keys", keys.toSorted(Buffer.compare)) : {};

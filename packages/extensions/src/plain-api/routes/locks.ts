@@ -201,9 +201,11 @@ export const inspect = route({
       }),
     ),
   },
-  async handle({ target: name, calls }) {
+  async handle({ target: name, calls, output }) {
     const order = { sortTarget: pb.SortTarget.CREATE, sortOrder: pb.SortOrder.ASCEND };
-    const { kvs } = await calls.call(kv.range, { ...queueRange(name), ...order });
+    const { kvs } = await output.budget.withPageSlot(() =>
+      calls.call(kv.range, { ...queueRange(name), ...order }),
+    );
     const [holder = null, ...waiters] = kvs
       .filter((entry) => isWaiter(name, entry))
       .map((entry) => participantJson(entry));

@@ -97,14 +97,15 @@ export const transaction = route({
       if (succeeded || parsed.hasElse) return jsonReply(200, { succeeded, revision, results });
       throw new Problem("TransactionFailed", undefined, { members: { succeeded, revision } });
     };
-    return await (parsed.readsRange ? output.budget.withPageSlot(run) : run());
+    return await (parsed.maxEntries > 1 ? output.budget.withPageSlot(run) : run());
   },
 });
 
 interface Parsed<Request, Response> {
   readonly request: Request;
   readonly writes: boolean;
-  readonly readsRange: boolean;
+  /** The most entries that the response can hold. */
+  readonly maxEntries: number;
   resultOf(response: Response): unknown;
 }
 
@@ -126,7 +127,7 @@ function parseTransaction(fields: JsonFields, depth: number) {
       failure: failure.map(({ request }) => request),
     },
     writes: all.some(({ writes }) => writes),
-    readsRange: all.some(({ readsRange }) => readsRange),
+    maxEntries: all.reduce((sum, { maxEntries }) => sum + maxEntries, 0),
     hasElse: fields.has("else"),
     resultOf: ({ succeeded, responses }: pb.TxnResponse) => ({
       succeeded,
@@ -173,8 +174,8 @@ function parseCondition(fields: JsonFields): Init<pb.Compare>[] {
 }
 
 function parseOperation(fields: JsonFields, depth: number): Operation {
-  const read = { writes: false, readsRange: false };
-  const write = { writes: true, readsRange: false };
+  const read = { writes: false, maxEntries: 1 };
+  const write = { writes: true, maxEntries: 0 };
   if (fields.has("get")) {
     const requestRange = { key: requiredKey(fields.allow([], ["get"]), "get") };
     return {
@@ -187,7 +188,7 @@ function parseOperation(fields: JsonFields, depth: number): Operation {
     const requestRange = parseRange(fields.allow(["getAll"]).object("getAll"), {
       mayBeEmpty: true,
     });
-    return { writes: false, readsRange: true, request: { requestRange }, resultOf: entriesOf };
+    return { writes: false, maxEntries: Infinity, request: { requestRange }, resultOf: entriesOf };
   }
   if (fields.has("put")) {
     const key = requiredKey(fields.allow(["lease"], ["put", "value"]), "put");

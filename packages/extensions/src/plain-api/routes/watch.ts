@@ -78,7 +78,13 @@ export const watch = route({
     await sendChanges(
       calls,
       output,
-      new ChangeFeed(calls, { ...options, previous: query.previous, intervals, after }),
+      new ChangeFeed(calls, {
+        ...options,
+        previous: query.previous,
+        intervals,
+        after,
+        memory: output,
+      }),
       after,
     );
     return null;
@@ -171,7 +177,7 @@ export const poll = route({
     ),
   },
   isLongLived: ({ wait }) => wait !== undefined,
-  async handle({ query, calls }) {
+  async handle({ query, calls, output }) {
     const intervals = intervalsOf(query);
     const { revision: current } = await openView(calls, intervals);
     const { after = current, wait = 0 } = query;
@@ -182,10 +188,11 @@ export const poll = route({
       previous: query.previous,
       intervals,
       after,
+      memory: output,
     });
     const timer = calls.host.timers.after(wait, () => feed.finish());
     try {
-      const { revision, changes } = await firstRevisions(feed);
+      const { revision, changes } = await firstRevisions(feed, output);
       return jsonReply(200, withLists({ revision }, { changes }));
     } finally {
       timer.cancel();
@@ -194,16 +201,19 @@ export const poll = route({
 });
 
 /** Collects whole revisions until a batch is complete or a page is full. */
-async function firstRevisions(feed: ChangeFeed): Promise<{ revision: number; changes: string[] }> {
+async function firstRevisions(
+  feed: ChangeFeed,
+  output: ResponseOutput,
+): Promise<{ revision: number; changes: string[] }> {
   const result = { revision: 0, changes: [] as string[] };
   let bytes = 0;
   for await (const batch of feed.batches()) {
     for (const { revision, changes, more } of batch) {
       result.revision = revision;
-      for (const change of changes) {
-        result.changes.push(change);
-        bytes += change.length;
-      }
+      for (const change of changes) result.changes.push(change);
+      const added = changes.reduce((sum, { length }) => sum + length, 0);
+      bytes += added;
+      if (!output.hold(added)) throw new Problem("TooManyRequests");
       if (bytes > MAX_POLLED_REVISION_BYTES)
         throw new Problem("ResponseTooLarge", `revision ${revision} is too large for polling`);
       if (!more && bytes >= MAX_PAGE_BYTES) return result;
