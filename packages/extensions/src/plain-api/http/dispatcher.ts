@@ -164,13 +164,6 @@ export function rejectEarly(exchange: HttpExchange, reason: "target" | "host"): 
   exchange.respond(problem.status, `${JSON.stringify(problem)}\n`);
 }
 
-/** A browser must never render a stored value, and no cache may keep one. */
-function setSafetyHeaders(exchange: HttpExchange): void {
-  exchange.setHeader("X-Content-Type-Options", "nosniff");
-  exchange.setHeader("Content-Security-Policy", "default-src 'none'; sandbox");
-  exchange.setHeader("Cache-Control", "no-store, no-transform");
-}
-
 function send(exchange: HttpExchange, output: ResponseOutput, reply: Reply): void {
   if (reply.contentType !== undefined) exchange.setHeader("Content-Type", reply.contentType);
   for (const name in reply.headers) exchange.setHeader(name, reply.headers[name]!);
