@@ -67,19 +67,26 @@ export class CatalogWriter {
   /**
    * Creates or replaces a definition; see `parseDefinition()`. A drain is kept, and so is the state of each
    * unchanged check. Registering the same definition again writes nothing.
+   *
+   * @param options.ifRevision - fails with `Conflict` unless the stored definition has this revision.
    */
   async register(
     name: InstanceName,
     definition: Definition,
-    options: CallOptions & { readonly lease?: bigint | null } = {},
+    options: CallOptions & { readonly lease?: bigint | null; readonly ifRevision?: number } = {},
   ): Promise<void> {
-    const { lease = null, ...call } = options;
+    const { lease = null, ifRevision, ...call } = options;
     checkInstanceName(name);
     if (new TextEncoder().encode(JSON.stringify(definition)).length > MAX_VALUE_BYTES / 2)
       throw invalid(`the definition is larger than ${MAX_VALUE_BYTES / 2} bytes`);
     let kept = new Set<string>();
     await this.#requireChecker(definition, call);
-    await this.#update(name, call, ({ definition: previous, health }) => {
+    await this.#update(name, call, ({ definition: previous, entries, health }) => {
+      if (ifRevision !== undefined && entries.get(definitionKey(name))?.revision !== ifRevision)
+        throw new CatalogError(
+          "Conflict",
+          `${name.service}/${name.id} has been changed by another writer`,
+        );
       const before = new Set(previous?.checks.map((check) => JSON.stringify(check)));
       const unchanged = definition.checks.filter((check) => before.has(JSON.stringify(check)));
       kept = new Set(unchanged.map(({ id }) => id));
