@@ -4,7 +4,7 @@ export { type Koffi, loadKoffi } from "./koffi.ts";
 export type { LogFields, LogFormat } from "./logging/fields.ts";
 export { Logger, type LogLevel, parseLogLevel } from "./logging/logger.ts";
 export { isFileOutput, LogOutputError, openLogOutputs } from "./logging/outputs.ts";
-export type { RotationSettings } from "./logging/rotating-file.ts";
+export { RotatingFile, type RotationSettings } from "./logging/rotating-file.ts";
 export { DescriptorSink, type LogSink } from "./logging/sinks.ts";
 export { goErrorText } from "./logging/system-error.ts";
 export {

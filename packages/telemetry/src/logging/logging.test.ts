@@ -1,5 +1,14 @@
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import path from "node:path";
 import { test } from "node:test";
@@ -312,6 +321,32 @@ test("log files have the mode that is asked for, whatever the mask, and come bac
     process.umask(mask);
     remove();
   }
+});
+
+test("a failed compression keeps the backup and closes its files", async (t) => {
+  if (!existsSync("/proc/self/fd")) return t.skip("needs /proc");
+  const { directory, remove } = temporaryDirectory();
+  t.after(remove);
+  const backup = path.join(directory, "etcd-2026-11-20T09-23-23.087.log");
+  // The target of the compression cannot be opened.
+  mkdirSync(`${backup}.gz.unfinished`);
+  const sink = new RotatingFile(
+    path.join(directory, "etcd.log"),
+    { maxSizeMegabytes: 1, maxAgeDays: 0, maxBackups: 0, localTime: false, compress: true },
+    fixedClock,
+  );
+  sink.write("z".repeat(1024 * 1024));
+  sink.write("next\n");
+  await sink.settled();
+  sink.close();
+  assert.ok(existsSync(backup));
+  const open = readdirSync("/proc/self/fd")
+    .map((name) => `/proc/self/fd/${name}`)
+    .filter(existsSync);
+  assert.deepEqual(
+    open.filter((link) => readlinkSync(link).startsWith(directory)),
+    [],
+  );
 });
 
 test("goErrorText() speaks as Go does", () => {

@@ -8,10 +8,11 @@
  * or renames the file, the next rotation recreates it.
  */
 
-import { closeSync, fstatSync, readdirSync, renameSync, writeSync } from "node:fs";
-import { open, rename, unlink } from "node:fs/promises";
+import { closeSync, fstatSync, renameSync, write, writeSync } from "node:fs";
+import { open, readdir, rename, unlink } from "node:fs/promises";
 import path from "node:path";
 import { pipeline } from "node:stream/promises";
+import { promisify } from "node:util";
 import { createGzip } from "node:zlib";
 import type { Clock } from "@kvorum/base";
 import { type LogSink, openForAppend } from "./sinks.ts";
@@ -27,6 +28,11 @@ export interface RotationSettings {
   readonly compress: boolean;
 }
 
+export interface Backup {
+  readonly filePath: string;
+  readonly takenMs: number;
+}
+
 const MEGABYTE = 1024 * 1024;
 const DEFAULT_MEGABYTES = 100;
 const DAY_MS = 24 * 60 * 60 * 1000;
@@ -38,6 +44,8 @@ export class RotatingFile implements LogSink {
   readonly #clock: Clock;
   readonly #maxBytes: number;
   readonly #mode: number | undefined;
+  /** A device or a FIFO must never be renamed. */
+  readonly #isRegular: boolean;
   #descriptor: number;
   #sizeBytes: number;
   #droppedLines = 0;
@@ -57,7 +65,9 @@ export class RotatingFile implements LogSink {
     const megabytes = settings.maxSizeMegabytes > 0 ? settings.maxSizeMegabytes : DEFAULT_MEGABYTES;
     this.#maxBytes = megabytes * MEGABYTE;
     this.#descriptor = openForAppend(filePath, mode);
-    this.#sizeBytes = fstatSync(this.#descriptor).size;
+    const stats = fstatSync(this.#descriptor);
+    this.#sizeBytes = stats.size;
+    this.#isRegular = stats.isFile();
   }
 
   get droppedLines(): number {
@@ -67,7 +77,7 @@ export class RotatingFile implements LogSink {
   write(lines: string): void {
     if (this.#closed) return;
     const bytes = Buffer.from(lines, "utf8");
-    if (this.#sizeBytes > 0 && this.#sizeBytes + bytes.length > this.#maxBytes) this.#rotate();
+    this.#rotateIfFull(bytes.length);
     try {
       let offset = 0;
       while (offset < bytes.length) offset += writeSync(this.#descriptor, bytes, offset);
@@ -75,6 +85,18 @@ export class RotatingFile implements LogSink {
     } catch {
       this.#droppedLines++;
     }
+  }
+
+  /**
+   * Like `write`, but does not block, and reports failures. Resolves with the number of bytes
+   * written, which may be fewer than given. Await it before the next call or `close`.
+   * @param startsLine - false for the remainder of a partial write, which must stay in this file.
+   */
+  async append(bytes: Uint8Array, startsLine: boolean): Promise<number> {
+    if (startsLine) this.#rotateIfFull(bytes.length);
+    const { bytesWritten } = await promisify(write)(this.#descriptor, bytes);
+    this.#sizeBytes += bytesWritten;
+    return bytesWritten;
   }
 
   flush(): void {
@@ -87,12 +109,23 @@ export class RotatingFile implements LogSink {
     closeSync(this.#descriptor);
   }
 
+  /** Lists the rotated files, newest first. */
+  async backups(): Promise<Backup[]> {
+    const { dir, name, ext } = path.parse(this.#path);
+    return (await readdir(dir === "" ? "." : dir))
+      .map((file) => ({ filePath: path.join(dir, file), takenMs: this.#takenMs(file, name, ext) }))
+      .filter((backup) => !Number.isNaN(backup.takenMs))
+      .sort((a, b) => b.takenMs - a.takenMs);
+  }
+
   /** Resolves when removing and compressing of old files has finished. */
   settled(): Promise<void> {
     return this.#housekeeping;
   }
 
-  #rotate(): void {
+  #rotateIfFull(addedBytes: number): void {
+    if (!this.#isRegular) return;
+    if (this.#sizeBytes === 0 || this.#sizeBytes + addedBytes <= this.#maxBytes) return;
     let next: number;
     try {
       this.#renameAway();
@@ -129,25 +162,19 @@ export class RotatingFile implements LogSink {
   }
 
   async #cleanUp(): Promise<void> {
-    const { dir, name, ext } = path.parse(this.#path);
-    const directory = dir === "" ? "." : dir;
-    let backups: { readonly file: string; readonly takenMs: number }[];
+    let backups: readonly Backup[];
     try {
-      backups = readdirSync(directory)
-        .map((file) => ({ file, takenMs: this.#takenMs(file, name, ext) }))
-        .filter((backup) => !Number.isNaN(backup.takenMs))
-        .sort((a, b) => b.takenMs - a.takenMs);
+      backups = await this.backups();
     } catch {
       return;
     }
     const { maxBackups, maxAgeDays } = this.#settings;
     const oldestMs = maxAgeDays > 0 ? this.#clock.wallMs() - maxAgeDays * DAY_MS : -Infinity;
     for (let i = 0; i < backups.length; i++) {
-      const { file, takenMs } = backups[i]!;
-      const filePath = path.join(directory, file);
+      const { filePath, takenMs } = backups[i]!;
       try {
         if ((maxBackups > 0 && i >= maxBackups) || takenMs < oldestMs) await unlink(filePath);
-        else if (this.#settings.compress && !file.endsWith(".gz")) await compressFile(filePath);
+        else if (this.#settings.compress && !filePath.endsWith(".gz")) await compressFile(filePath);
       } catch {
         // The next cleanup will retry this file.
       }
@@ -169,9 +196,22 @@ export class RotatingFile implements LogSink {
 async function compressFile(filePath: string): Promise<void> {
   const unfinished = `${filePath}.gz.unfinished`;
   const source = await open(filePath, "r");
-  const target = await open(unfinished, "w", 0o666);
-  await target.chmod((await source.stat()).mode);
-  await pipeline(source.createReadStream(), createGzip(), target.createWriteStream());
-  await rename(unfinished, `${filePath}.gz`);
+  try {
+    const mode = (await source.stat()).mode & 0o777;
+    const target = await open(unfinished, "w", mode);
+    try {
+      await target.chmod(mode);
+      await pipeline(source.createReadStream(), createGzip(), target.createWriteStream());
+      await rename(unfinished, `${filePath}.gz`);
+    } catch (error) {
+      // The disk may be full, and no cleanup would remove this file.
+      await unlink(unfinished);
+      throw error;
+    } finally {
+      await target.close();
+    }
+  } finally {
+    await source.close();
+  }
   await unlink(filePath);
 }
