@@ -130,16 +130,19 @@ test("an interceptor sees gRPC, the gateway, v2 and local calls, but not inner c
 test("an observer receives the user, both messages and the phases of the proposal", async (t) => {
   const events: unknown[] = [];
   const { host, etcd } = await startWithHost(t, ({ intercept }) =>
-    intercept((request) => {
-      if (!request.method.endsWith("/Put")) return undefined;
-      events.push(request.user());
-      return {
-        received: (message) =>
-          events.push(Buffer.from(pb.decodePutRequest(message).key).toString()),
-        proposalSettled: ({ phases, error }) => events.push([phases !== null, error]),
-        sent: (message) => events.push(Number(pb.decodePutResponse(message).header?.revision)),
-      };
-    }),
+    intercept(
+      (request) => {
+        if (!request.method.endsWith("/Put")) return undefined;
+        events.push(request.principal()?.user);
+        return {
+          received: (message) =>
+            events.push(Buffer.from(pb.decodePutRequest(message).key).toString()),
+          proposalSettled: ({ phases, error }) => events.push([phases !== null, error]),
+          sent: (head) => events.push(Number(pb.decodePutResponse(head).header?.revision)),
+        };
+      },
+      { needsPhases: true },
+    ),
   );
   await enableAuth(etcd);
   const { revision } = await localClient(host, { user: "alice" }).put("alice/a", "1");

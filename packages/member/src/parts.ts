@@ -257,6 +257,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
 
 /** Components that handle requests: writes, reads, membership changes and leases. */
 interface Requests {
+  readonly appliedLog: AppliedLog;
   readonly proposer: Proposer;
   readonly keyspaceProposals: KeyspaceProposals;
   readonly reads: LinearizableReads;
@@ -274,7 +275,9 @@ function createRequests(
 ): Requests {
   const { clock, timers, logger, metrics, peerRequests: requests } = world;
   const { memberId: localId, backend, store } = disk;
+  const appliedLog = new AppliedLog();
   const proposer = new Proposer({
+    appliedLog,
     ids,
     loop,
     clock,
@@ -350,6 +353,7 @@ function createRequests(
     isFast: settings.fastLeaseKeepAlive,
   });
   return {
+    appliedLog,
     proposer,
     keyspaceProposals,
     reads,
@@ -363,7 +367,6 @@ function createRequests(
 
 /** The member's background tasks. */
 interface Duties {
-  readonly appliedLog: AppliedLog;
   readonly applyTiming: ApplyTiming;
   readonly upkeep: BackgroundTasks;
   readonly duties: ClusterDuties;
@@ -375,11 +378,10 @@ interface Duties {
 function createDuties(
   { disk, failure, settings, world, published }: MemberFoundation,
   { checkpoints, files, jobs, leadership, loop, outgoing }: Replication,
-  { leaseCheckpoints, proposer, reads }: Requests,
+  { appliedLog, leaseCheckpoints, proposer, reads }: Requests,
   requestTimeoutMs: number,
 ): Duties {
   const { clock, timers, logger, metrics } = world;
-  const appliedLog = new AppliedLog();
   const upkeep = new BackgroundTasks({
     appliedLog,
     disk,
@@ -428,5 +430,5 @@ function createDuties(
     slowMs: settings.warningApplyDurationMs,
     logger,
   });
-  return { appliedLog, applyTiming, upkeep, duties, leaseExpiry, keyspaceExpiry, maintenance };
+  return { applyTiming, upkeep, duties, leaseExpiry, keyspaceExpiry, maintenance };
 }

@@ -20,7 +20,7 @@ import {
   metricsFrontend,
   peerFrontend,
 } from "./http/frontends.ts";
-import { HealthEndpoints } from "./http/health.ts";
+import { type HealthCheck, HealthEndpoints } from "./http/health.ts";
 import { HttpEndpoint } from "./http/http-endpoint.ts";
 import { MAX_QUEUED_OUTPUT_BYTES } from "./http/limits.ts";
 import type { MemberProbe } from "./http/member-probe.ts";
@@ -57,6 +57,8 @@ export interface HttpEdgesOptions {
   readonly peer: (request: IncomingMessage, response: ServerResponse) => boolean;
   /** Called when a gateway call finishes. Used for latency histograms. */
   readonly callEnded?: (path: string, status: number, durationMs: number) => void;
+  /** Additional checks for /readyz. */
+  readonly readinessChecks?: readonly HealthCheck[];
   /**
    * Called when a gRPC handler throws during a gateway call, which indicates a bug. By default the
    * error is logged.
@@ -79,7 +81,7 @@ export function createHttpEdges(options: HttpEdgesOptions): HttpServers {
   const handlerFailed = (error: unknown): void => {
     log.error("HTTP handler failed", { error: error instanceof Error ? error : String(error) });
   };
-  const health = new HealthEndpoints(probe, options.metrics);
+  const health = new HealthEndpoints(probe, options.metrics, options.readinessChecks);
   const metrics = new MetricsEndpoint(options.registry);
   const access: AccessRules = {
     hostWhitelist: config.hostWhitelist,

@@ -304,7 +304,11 @@ async function serve(
         })
       : null;
     if (v2 !== null) {
-      const handler = extensions.intercepted("v2", (...request) => v2.handle(...request));
+      const handler = extensions.intercepted(
+        "v2",
+        (...request) => v2.handle(...request),
+        (exchange) => v2.principalOf(exchange),
+      );
       for (const pattern of V2_ROUTES) httpRoutes.add(pattern, handler);
       // Unlike other prefixes, etcd does not redirect this one.
       httpRoutes.add("/v2", notFound);
@@ -314,6 +318,7 @@ async function serve(
       metrics,
       grpc,
       httpRoutes,
+      readinessChecks: extensions.readinessChecks,
       peer: (request, response) =>
         transport.handle(request, response) || requests.handle(request, response),
     });
@@ -454,13 +459,15 @@ function createEdges(
     grpc,
     peer,
     httpRoutes,
-  }: Pick<HttpEdgesOptions, "registry" | "metrics" | "peer" | "httpRoutes"> & {
+    readinessChecks = [],
+  }: Pick<HttpEdgesOptions, "registry" | "metrics" | "peer" | "httpRoutes" | "readinessChecks"> & {
     grpc: GrpcMetrics;
   },
 ): HttpServers {
   return createHttpEdges({
     config,
     probe: memberProbe(member),
+    readinessChecks,
     routes,
     registry,
     metrics,

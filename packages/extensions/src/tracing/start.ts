@@ -39,7 +39,7 @@ export function start(host: ExtensionHost): void {
     random: Math.random,
     finished: (span) => exporter.add(span),
   });
-  host.intercept(traceRequests(tracer));
+  host.intercept(traceRequests(tracer), { needsPhases: true });
   host.onStop(() => exporter.close());
   log.info("distributed tracing enabled", {
     address: `${address.hostname}:${address.port}`,

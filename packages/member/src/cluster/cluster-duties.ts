@@ -114,8 +114,7 @@ export class ClusterDuties {
       id,
       logger,
       store,
-      propose: (request, settled) =>
-        proposer.propose(RequestField.ALARM, request, { settled, failed: settled }),
+      propose: (request, settled) => proposer.proposeQuietly(RequestField.ALARM, request, settled),
     });
     this.#hashPorts = {
       ownId: id,

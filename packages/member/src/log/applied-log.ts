@@ -7,12 +7,22 @@ import type { ApplyOutcome } from "@kvorum/store";
 /**
  * Runs inside apply, so it must be fast and must not throw or call the member. Copy any bytes of
  * the entry that are needed later.
+ * @param isAutomatic - this member proposed the entry without a client request: an expiry, an
+ *   automatic compaction, an alarm or a version change.
  */
-export type AppliedListener = (entry: raftpb.Entry, outcome: ApplyOutcome) => void;
+export type AppliedListener = (
+  entry: raftpb.Entry,
+  outcome: ApplyOutcome,
+  isAutomatic: boolean,
+) => void;
+
+/** Proposals that a leader change discarded are never applied, so the oldest marks are evicted. */
+const MAX_AUTOMATIC_MARKS = 65_536;
 
 export class AppliedLog {
   readonly #listeners: AppliedListener[] = [];
   readonly #retentions: LogRetention[] = [];
+  readonly #automatic = new Set<bigint>();
 
   get retentions(): readonly LogRetention[] {
     return this.#retentions;
@@ -28,8 +38,15 @@ export class AppliedLog {
     this.#retentions.push(retention);
   }
 
+  markAutomatic(requestId: bigint): void {
+    if (this.#listeners.length === 0) return;
+    const marks = this.#automatic.add(requestId);
+    if (marks.size > MAX_AUTOMATIC_MARKS) marks.delete(marks.values().next().value!);
+  }
+
   applied(entry: raftpb.Entry, outcome: ApplyOutcome): void {
     if (this.#listeners.length === 0 || outcome.isReplay) return;
-    for (const listener of this.#listeners) listener(entry, outcome);
+    const isAutomatic = this.#automatic.size > 0 && this.#automatic.delete(outcome.requestId);
+    for (const listener of this.#listeners) listener(entry, outcome, isAutomatic);
   }
 }

@@ -10,9 +10,10 @@ import { type Caller, wrapRequest } from "@kvorum/store";
 import type { Proposing, Waiter } from "../common/interfaces.ts";
 import type { FlowLimits } from "../common/limits.ts";
 import type { MemberMetrics } from "../common/member-metrics.ts";
+import type { AppliedLog } from "./applied-log.ts";
 import type { EffectLoop } from "./effect-loop.ts";
 import type { PendingRequests } from "./pending-requests.ts";
-import type { RequestIds } from "./request-ids.ts";
+import { type RequestIds, requestIdOf } from "./request-ids.ts";
 
 /** Encodes an entry with the given request ID. */
 export type EntryEncoder = (id: { readonly prefix: number; readonly low: number }) => Uint8Array;
@@ -21,6 +22,7 @@ export interface ProposerOptions {
   readonly ids: RequestIds;
   readonly proposals: PendingRequests;
   readonly loop: EffectLoop;
+  readonly appliedLog: Pick<AppliedLog, "markAutomatic">;
   readonly backend: Backend;
   readonly clock: Clock;
   readonly metrics: Pick<MemberMetrics, "proposalsFailed">;
@@ -68,9 +70,11 @@ export class Proposer implements Proposing {
 
   /**
    * Proposes an internal request and ignores the outcome. The caller retries later if necessary.
+   * @param done - called when the request has been applied or has failed.
    */
-  proposeQuietly(field: number, request: Uint8Array): void {
-    this.propose(field, request, { settled: () => {}, failed: () => {} });
+  proposeQuietly(field: number, request: Uint8Array, done: () => void = () => {}): void {
+    const encode: EntryEncoder = (id) => wrapRequest(field, request, id, id.low, null);
+    this.proposeEntry(this.#automatic(encode), { settled: done, failed: done });
   }
 
   /**
@@ -90,7 +94,7 @@ export class Proposer implements Proposing {
     const rejection = this.#refusal();
     if (rejection !== null && !(isUrgent && rejection.code === "TooManyRequests")) return false;
     return loop.proposeAsLeader(
-      encoders.map((encode) => encode({ prefix: ids.prefix, low: ids.nextLow() })),
+      encoders.map((encode) => this.#automatic(encode)({ prefix: ids.prefix, low: ids.nextLow() })),
     );
   }
 
@@ -109,6 +113,13 @@ export class Proposer implements Proposing {
   expire(beforeMs: number, errorOf: (proposedMs: number) => RequestError): void {
     const { proposals, metrics } = this.#options;
     metrics.proposalsFailed.add(proposals.expire(beforeMs, errorOf));
+  }
+
+  #automatic(encode: EntryEncoder): EntryEncoder {
+    return (id) => {
+      this.#options.appliedLog.markAutomatic(requestIdOf(id));
+      return encode(id);
+    };
   }
 
   #add(

@@ -18,7 +18,29 @@ const BEARER = "Bearer ";
 const NOBODY: Caller = { username: "", authRevision: 0 };
 
 /** The member itself, which has every permission, or a user who has already been authenticated. */
-export type Identity = "system" | { readonly user: string };
+export type Identity =
+  | "system"
+  | {
+      readonly user: string;
+      /** How the extension authenticated the user. Default: "basic". */
+      readonly auth?: "basic" | "certificate" | "token";
+    };
+
+/** The verified sender of a request, for logs. */
+export interface Principal {
+  /** Empty for an anonymous request. */
+  readonly user: string;
+  /** "internal" is the member itself, whose `user` is "system". */
+  readonly auth: "token" | "certificate" | "basic" | "internal" | "none";
+}
+
+export const SYSTEM_PRINCIPAL: Principal = { user: "system", auth: "internal" };
+const ANONYMOUS: Principal = { user: "", auth: "none" };
+
+/** A verified client certificate identifies its holder even if it grants no permissions. */
+export function certificatePrincipal(commonName: string | null): Principal {
+  return commonName ? { user: commonName, auth: "certificate" } : ANONYMOUS;
+}
 
 /** The parts of a call that identify its caller. */
 type Credentials = Pick<CallContext, "metadata" | "peer">;
@@ -95,6 +117,22 @@ export class Callers {
   ofEntry(call: Credentials, caller: Caller | null): Caller | null {
     if (caller !== null || !this.#options.trustsCertificates) return caller;
     return tokenOf(call) === undefined ? this.#certified(call) : null;
+  }
+
+  /** Identifies the sender whether or not auth is enabled. An invalid token is ignored. */
+  principalOf(call: Credentials): Principal {
+    const assigned = this.#assigned.get(call.peer);
+    if (assigned === "system") return SYSTEM_PRINCIPAL;
+    if (assigned !== undefined) return { user: assigned.user, auth: assigned.auth ?? "basic" };
+    if (this.#auth.isEnabled && tokenOf(call) !== undefined) {
+      try {
+        const user = this.of(call)?.username;
+        if (user) return { user, auth: "token" };
+      } catch (error) {
+        if (!(error instanceof RequestError)) throw error;
+      }
+    }
+    return certificatePrincipal(call.peer.tlsCommonName);
   }
 
   /** Returns the user named by the connection's certificate, if certificate auth applies. */

@@ -62,7 +62,7 @@ function refused(refusal: string): LogSettingsResult {
 }
 
 /** Returns the rotation settings, or an error message. */
-function parseRotation(text: string): RotationSettings | string {
+export function parseRotation(text: string): RotationSettings | string {
   let parsed: unknown;
   try {
     parsed = JSON.parse(text);

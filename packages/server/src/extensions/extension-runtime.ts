@@ -10,11 +10,13 @@ import { assert, type Clock, type Timers } from "@kvorum/base";
 import type { CallContext, GrpcRoutes, Peer } from "@kvorum/http2";
 import { EntryTimes } from "@kvorum/member";
 import type { PeerRequests } from "@kvorum/peer";
-import { RequestError } from "@kvorum/proto";
 import type { Counter, Labelled, Logger, MetricsRegistry } from "@kvorum/telemetry";
+import type { Principal } from "../auth/callers.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { GatewayCall } from "../gateway/gateway-call.ts";
+import type { HttpExchange } from "../http/exchange.ts";
+import type { HealthCheck } from "../http/health.ts";
 import { plainError } from "../http/plain-response.ts";
 import type { RouteHandler, RouteTable } from "../http/route-table.ts";
 import type { GrpcMember, MemberEnvironment } from "../member/grpc-member.ts";
@@ -24,6 +26,7 @@ import {
   type LocalCallOrigin,
   type LocalStream,
 } from "../services/local-call.ts";
+import { CallRequest } from "./call-request.ts";
 import type {
   Extension,
   ExtensionHost,
@@ -33,7 +36,7 @@ import type {
 import { type ExtensionListenerOptions, listenHttp } from "./extension-listener.ts";
 import { interceptRoutes, observeProposal } from "./intercepted-calls.ts";
 import { interceptHandler } from "./intercepted-exchange.ts";
-import { InterceptorChain } from "./interceptor-chain.ts";
+import { Interception, InterceptorChain } from "./interceptor-chain.ts";
 import { type LocalCaller, ReplicaView } from "./replica-view.ts";
 import { settingsOf } from "./settings.ts";
 import { StatusExchange } from "./status-exchange.ts";
@@ -62,6 +65,8 @@ interface Attached {
 
 export class ExtensionRuntime {
   readonly status: StatusExchange = new StatusExchange();
+  /** The checks that extensions add to /readyz. */
+  readonly readinessChecks: HealthCheck[] = [];
   readonly #options: ExtensionRuntimeOptions;
   readonly #chain = new InterceptorChain();
   readonly #supervisors: Supervisor[] = [];
@@ -72,6 +77,7 @@ export class ExtensionRuntime {
   readonly #apis = new WeakMap<Peer, string>();
   readonly #provided = new Map<string, readonly unknown[]>();
   readonly #ready: Promise<void>;
+  #needsPhases = false;
   #setReady = (): void => {};
   #attached: Attached | null = null;
 
@@ -102,10 +108,12 @@ export class ExtensionRuntime {
   /** The hooks through which the member reports proposals. Empty if there is no interceptor. */
   proposalHooks(): Pick<MemberEnvironment, "entryTimes" | "wrapWaiter"> {
     if (this.#chain.isEmpty) return {};
-    const entryTimes = new EntryTimes();
+    const entryTimes = this.#needsPhases ? new EntryTimes() : undefined;
+    const appliedIndex = () => this.#attached?.member.store.appliedIndex ?? 0;
     return {
-      entryTimes,
-      wrapWaiter: (call, waiter, nowMs) => observeProposal(call, waiter, nowMs, entryTimes),
+      ...(entryTimes === undefined ? {} : { entryTimes }),
+      wrapWaiter: (call, waiter, nowMs) =>
+        observeProposal(call, waiter, nowMs, entryTimes, appliedIndex),
     };
   }
 
@@ -116,14 +124,12 @@ export class ExtensionRuntime {
     passwords: Passwords,
     peerRequests: PeerRequests,
   ): GrpcRoutes {
-    const intercept = (call: CallContext) =>
-      this.#chain.run({
-        api: this.#apis.get(call.peer) ?? (call instanceof GatewayCall ? "gateway" : "grpc"),
-        method: call.path,
-        peer: call.peer,
-        header: (name) => call.metadata(name),
-        user: () => userOf(member, call),
-      });
+    const intercept = (call: CallContext) => {
+      const api = this.#apis.get(call.peer) ?? (call instanceof GatewayCall ? "gateway" : "grpc");
+      const interception = new Interception();
+      const request = new CallRequest(api, call, member.callers, interception.reject);
+      return this.#chain.run(request, interception) ? interception : null;
+    };
     const routes = this.#chain.isEmpty ? serviceRoutes : interceptRoutes(serviceRoutes, intercept);
     const replica = new ReplicaView(member, passwords, (caller) => originOf(member, caller));
     for (const register of this.#onAttach) register(member);
@@ -132,8 +138,12 @@ export class ExtensionRuntime {
   }
 
   /** Returns `handler` with the interceptors applied. */
-  intercepted(api: string, handler: RouteHandler): RouteHandler {
-    return interceptHandler(this.#chain, api, handler);
+  intercepted(
+    api: string,
+    handler: RouteHandler,
+    principalOf: (exchange: HttpExchange) => Principal,
+  ): RouteHandler {
+    return interceptHandler(this.#chain, api, handler, principalOf);
   }
 
   setReady(): void {
@@ -187,15 +197,17 @@ export class ExtensionRuntime {
           ready,
           stopping,
         }),
-      intercept: (interceptor) => {
+      addReadinessCheck: (run) => void this.readinessChecks.push({ name, run }),
+      intercept: (interceptor, { needsPhases = false } = {}) => {
+        this.#needsPhases ||= needsPhases;
         assert(this.#attached === null, `extension ${name} added an interceptor after startup`);
         this.#chain.add(interceptor, (error) => supervisor.report("interceptor", error));
       },
       onApplied: (listener) =>
         onAttach(({ replica }) =>
-          replica.appliedLog.listen((entry, outcome) => {
+          replica.appliedLog.listen((entry, outcome, isAutomatic) => {
             try {
-              listener(entry, outcome);
+              listener(entry, outcome, isAutomatic);
             } catch (error) {
               supervisor.report("applied entry", error);
             }
@@ -255,15 +267,6 @@ function originOf(member: GrpcMember, caller: LocalCaller): LocalCallOrigin {
     maxResponseBytes,
     metadata: (name) => metadata.find(([key]) => key === name)?.[1],
   };
-}
-
-function userOf(member: GrpcMember, call: CallContext): string | null {
-  try {
-    return member.callers.of(call)?.username || null;
-  } catch (error) {
-    if (error instanceof RequestError) return null;
-    throw error;
-  }
 }
 
 function guardHandler(

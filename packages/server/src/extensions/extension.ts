@@ -61,8 +61,13 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
    * port. Await it in `start`, so that an unusable URL prevents startup.
    */
   serveHttpOn(urls: readonly ServerUrl[], handler: ExtensionHttpHandler): Promise<void>;
-  /** Adds an interceptor for every client request: gRPC, the gateway, v2 and extensions. */
-  intercept(interceptor: Interceptor): void;
+  /**
+   * Adds an interceptor for every client request: gRPC, the gateway, v2 and extensions.
+   * `needsPhases` makes the member time each Raft entry, for `SettledProposal.phases`.
+   */
+  intercept(interceptor: Interceptor, options?: { readonly needsPhases?: boolean }): void;
+  /** Adds a check with the extension's name to `/readyz`. It returns null or the reason for failing. */
+  addReadinessCheck(check: () => string | null): void;
   /**
    * Observes each entry that this member applies, including writes through other members and the
    * entries that it applies again after a crash. Call it in `start`.

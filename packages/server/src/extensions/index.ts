@@ -1,7 +1,8 @@
 /** `@kvorum/server/extension`: everything that an extension may import from the server. */
 
-export type { Identity } from "../auth/callers.ts";
+export { type Identity, type Principal, SYSTEM_PRINCIPAL } from "../auth/callers.ts";
 export { type FlagSpec, type FlagTable, flag } from "../config/flags.ts";
+export { parseRotation } from "../config/log-settings.ts";
 export type { ServerConfig } from "../config/server-config.ts";
 export { gatewayMethods } from "../gateway/gateway-routes.ts";
 export { jsonToProto } from "../gateway/json-to-proto.ts";
@@ -11,8 +12,10 @@ export type { HttpExchange } from "../http/exchange.ts";
 export { IncompleteRequests } from "../http/incomplete-requests.ts";
 export { OutputStall } from "../http/output-stall.ts";
 export { isGet, plainError } from "../http/plain-response.ts";
+export { cleanPath, parseTarget, pathBytesOf } from "../http/request-path.ts";
 export type { RouteHandler } from "../http/route-table.ts";
 export type { LocalCallError, LocalStream } from "../services/local-call.ts";
+export { Form, FormError } from "../v2/form.ts";
 export type {
   Extension,
   ExtensionHost,

@@ -3,7 +3,7 @@
  * or by an extension. Calls that one service makes to another belong to the outer request.
  */
 
-import { concatBytes } from "@kvorum/base";
+import { EMPTY_BYTES } from "@kvorum/base";
 import {
   type CallContext,
   type CancelReason,
@@ -64,7 +64,8 @@ export function observeProposal(
   call: CallContext,
   waiter: Waiter,
   proposedMs: number,
-  times: EntryTimes,
+  times: EntryTimes | undefined,
+  appliedIndex: () => number,
 ): Waiter {
   const outer = call instanceof InnerCall ? call.outer : call;
   if (!(outer instanceof ObservedCall)) return waiter;
@@ -75,11 +76,12 @@ export function observeProposal(
     },
     settled(outcome) {
       const error = outcome.error?.message ?? null;
-      interception.proposalSettled({ proposedMs, phases: times.current(), error });
+      const phases = times?.current() ?? null;
+      interception.proposalSettled({ proposedMs, phases, index: appliedIndex(), error });
       waiter.settled(outcome);
     },
     failed(error) {
-      interception.proposalSettled({ proposedMs, phases: null, error: error.message });
+      interception.proposalSettled({ proposedMs, phases: null, index: 0, error: error.message });
       waiter.failed(error);
     },
   };
@@ -88,6 +90,8 @@ export function observeProposal(
 abstract class ObservedCall<Call extends UnaryCall | StreamCall> implements CallContext {
   readonly interception: Interception;
   protected readonly call: Call;
+  protected responseBytes = 0;
+  protected canceled: ((reason: CancelReason) => void) | null = null;
 
   constructor(call: Call, interception: Interception) {
     this.call = call;
@@ -112,9 +116,10 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall> implements Call
   }
 
   onCancel(callback: (reason: CancelReason) => void): void {
+    this.canceled = callback;
     this.call.onCancel((reason) => {
       const status = reason === "deadline" ? GrpcStatus.DeadlineExceeded : GrpcStatus.Canceled;
-      this.interception.finished({ status, message: "" });
+      this.report(status);
       callback(reason);
     });
   }
@@ -130,24 +135,34 @@ abstract class ObservedCall<Call extends UnaryCall | StreamCall> implements Call
 
   /** Must run before the call is closed: afterwards `isOpen` no longer shows a cancellation. */
   protected finish(status: number, message = ""): void {
-    this.interception.finished({ status: this.isOpen ? status : GrpcStatus.Canceled, message });
+    this.report(this.isOpen ? status : GrpcStatus.Canceled, message);
+  }
+
+  protected report(status: number, message = ""): void {
+    this.interception.finished({ status, message, responseBytes: this.responseBytes });
+  }
+
+  protected sent(head: Uint8Array, body: Uint8Array = EMPTY_BYTES): void {
+    this.responseBytes += head.length + body.length;
+    this.interception.sent(head, body);
   }
 }
 
 class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
   respond(message: Uint8Array): void {
-    this.interception.sent(() => message);
+    this.sent(message);
     this.finish(GrpcStatus.OK);
     this.call.respond(message);
   }
 
   respondJoined(head: Uint8Array, body: Uint8Array): void {
-    this.interception.sent(() => concatBytes([head, body]));
+    this.sent(head, body);
     this.finish(GrpcStatus.OK);
     this.call.respondJoined(head, body);
   }
 
   respondInParts(messageBytes: number): void {
+    this.responseBytes += messageBytes;
     this.call.respondInParts(messageBytes);
   }
 
@@ -155,7 +170,7 @@ class ObservedUnaryCall extends ObservedCall<UnaryCall> implements UnaryCall {
     const wasOpen = this.isOpen;
     const canContinue = this.call.respondPart(part);
     // The last part closes the call.
-    if (wasOpen && !this.isOpen) this.interception.finished({ status: GrpcStatus.OK, message: "" });
+    if (wasOpen && !this.isOpen) this.report(GrpcStatus.OK);
     return canContinue;
   }
 }
@@ -168,7 +183,12 @@ class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall 
   onMessage(callback: (message: Uint8Array) => void): void {
     this.call.onMessage((message) => {
       this.interception.received(message);
-      callback(message);
+      const { rejection } = this.interception;
+      if (rejection === null) callback(message);
+      else if (this.isOpen) {
+        this.fail(rejection.status, rejection.message);
+        this.canceled?.("canceled");
+      }
     });
   }
 
@@ -177,12 +197,12 @@ class ObservedStreamCall extends ObservedCall<StreamCall> implements StreamCall 
   }
 
   send(message: Uint8Array): boolean {
-    this.interception.sent(() => message);
+    this.sent(message);
     return this.call.send(message);
   }
 
   sendJoined(head: Uint8Array, body: Uint8Array): boolean {
-    this.interception.sent(() => concatBytes([head, body]));
+    this.sent(head, body);
     return this.call.sendJoined(head, body);
   }
 

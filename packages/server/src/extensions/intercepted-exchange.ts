@@ -1,30 +1,41 @@
 /** Applies the interceptors to an HTTP API that does not go through the gRPC services: v2. */
 
 import { GrpcStatus } from "@kvorum/proto";
+import type { Principal } from "../auth/callers.ts";
 import { httpStatusOf } from "../gateway/status-response.ts";
 import type { BodyReader, HttpExchange } from "../http/exchange.ts";
 import { plainError } from "../http/plain-response.ts";
 import type { RouteHandler } from "../http/route-table.ts";
-import type { Interception, InterceptorChain } from "./interceptor-chain.ts";
+import { Interception, type InterceptorChain } from "./interceptor-chain.ts";
 
+/** @param principalOf - returns the sender that `handler` verified for the exchange that it received. */
 export function interceptHandler(
   chain: InterceptorChain,
   api: string,
   handler: RouteHandler,
+  principalOf: (exchange: HttpExchange) => Principal,
 ): RouteHandler {
   if (chain.isEmpty) return handler;
   return (exchange, path, query) => {
-    const interception = chain.run({
+    const interception = new Interception();
+    let observed = exchange;
+    let isDecided = false;
+    const request = {
       api,
       method: `${exchange.method} ${path}`,
+      target: exchange.target,
       peer: { address: exchange.remoteAddress, tlsCommonName: exchange.tlsCommonName },
-      header: (name) => exchange.header(name),
-      user: () => null,
-    });
-    if (interception === null) {
+      header: (name: string) => exchange.header(name),
+      principal: () => (isDecided ? principalOf(observed) : null),
+      reject: interception.reject,
+    };
+    if (!chain.run(request, interception)) {
       handler(exchange, path, query);
     } else if (interception.rejection === null) {
-      handler(observe(exchange, interception), path, query);
+      observed = observe(exchange, interception, () => {
+        isDecided = true;
+      });
+      handler(observed, path, query);
     } else {
       const { status, message } = interception.rejection;
       const httpStatus = httpStatusOf(status);
@@ -35,12 +46,23 @@ export function interceptHandler(
 }
 
 /** Returns a view of `exchange` that reports the request body and the outcome. */
-function observe(exchange: HttpExchange, interception: Interception): HttpExchange {
+function observe(
+  exchange: HttpExchange,
+  interception: Interception,
+  onDecided: () => void,
+): HttpExchange {
   let httpStatus = 0;
-  const finish = (status: number): void =>
-    interception.finished({ status, message: "", httpStatus });
+  let v2Index = 0;
+  const finish = (status: number): void => {
+    onDecided();
+    interception.finished({ status, message: "", httpStatus, v2Index });
+  };
   exchange.onGone(() => finish(GrpcStatus.Canceled));
   const overrides: Partial<HttpExchange> = {
+    setHeader(name, value) {
+      if (name === "X-Etcd-Index") v2Index = Number(value);
+      exchange.setHeader(name, value);
+    },
     respond(status, body, options) {
       httpStatus = status;
       finish(GrpcStatus.OK);
@@ -48,11 +70,17 @@ function observe(exchange: HttpExchange, interception: Interception): HttpExchan
     },
     begin(status) {
       httpStatus = status;
+      onDecided();
+      interception.responseStarted(status);
       exchange.begin(status);
     },
     end() {
       finish(GrpcStatus.OK);
       exchange.end();
+    },
+    destroy() {
+      finish(GrpcStatus.Canceled);
+      exchange.destroy();
     },
     readBody(reader: BodyReader) {
       exchange.readBody({

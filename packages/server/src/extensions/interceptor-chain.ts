@@ -22,13 +22,11 @@ export class InterceptorChain {
     this.#entries.push({ interceptor, onError });
   }
 
-  /** Returns null if no interceptor observes or rejects the request. */
-  run(facts: Omit<InterceptedRequest, "reject">): Interception | null {
-    const interception = new Interception();
-    const reject = (status: number, message: string): void => {
-      interception.rejection = { status, message };
-    };
-    const request = { ...facts, reject };
+  /**
+   * Returns false if no interceptor observes or rejects the request.
+   * @param request - its `reject` must be that of `interception`.
+   */
+  run(request: InterceptedRequest, interception: Interception): boolean {
     for (const { interceptor, onError } of this.#entries) {
       try {
         const observer = interceptor(request);
@@ -36,9 +34,9 @@ export class InterceptorChain {
       } catch (error) {
         onError(error);
       }
-      if (interception.rejection !== null) return interception;
+      if (interception.rejection !== null) return true;
     }
-    return interception.observers.length === 0 ? null : interception;
+    return interception.observers.length > 0;
   }
 }
 
@@ -48,17 +46,24 @@ export class Interception {
   rejection: RequestOutcome | null = null;
   #isFinished = false;
 
+  readonly reject = (status: number, message: string): void => {
+    this.rejection = { status, message };
+  };
+
   received(message: Uint8Array): void {
     this.#notify((observer) => observer.received?.(message));
   }
 
-  /** @param message - called only if an observer wants the message, because it may have to copy. */
-  sent(message: () => Uint8Array): void {
-    this.#notify((observer) => observer.sent?.(message()));
+  sent(head: Uint8Array, body: Uint8Array): void {
+    this.#notify((observer) => observer.sent?.(head, body));
   }
 
   proposalSettled(proposal: SettledProposal): void {
     this.#notify((observer) => observer.proposalSettled?.(proposal));
+  }
+
+  responseStarted(httpStatus: number): void {
+    this.#notify((observer) => observer.responseStarted?.(httpStatus));
   }
 
   /** Only the first call has an effect. */

@@ -13,20 +13,20 @@ export type HealthMetrics = Pick<
   "healthSuccesses" | "healthFailures" | "healthcheck" | "healthchecks"
 >;
 
-interface Check {
+export interface HealthCheck {
   readonly name: string;
   /** Returns null on success, or the reason for the failure. */
   readonly run: (probe: MemberProbe) => string | null | Promise<string | null>;
 }
 
-const serializableRead: Check = {
+const serializableRead: HealthCheck = {
   name: "serializable_read",
   run: (probe) => readFailure(probe, "serializable"),
 };
 
-const livezChecks: readonly Check[] = [serializableRead];
+const livezChecks: readonly HealthCheck[] = [serializableRead];
 
-const readyzChecks: readonly Check[] = [
+const readyzChecks: readonly HealthCheck[] = [
   {
     name: "data_corruption",
     run: (probe) => (probe.alarms().includes("CORRUPT") ? "alarm activated: CORRUPT" : null),
@@ -54,8 +54,14 @@ async function readFailure(
 export class HealthEndpoints {
   readonly #probe: MemberProbe;
   readonly #metrics: HealthMetrics;
+  readonly #readyzChecks: readonly HealthCheck[];
 
-  constructor(probe: MemberProbe, metrics: HealthMetrics) {
+  constructor(
+    probe: MemberProbe,
+    metrics: HealthMetrics,
+    extraReadyz: readonly HealthCheck[] = [],
+  ) {
+    this.#readyzChecks = [...readyzChecks, ...extraReadyz];
     this.#probe = probe;
     this.#metrics = metrics;
   }
@@ -71,7 +77,7 @@ export class HealthEndpoints {
     }
     return (
       this.#handleChecks(exchange, path, query, "livez", livezChecks) ||
-      this.#handleChecks(exchange, path, query, "readyz", readyzChecks)
+      this.#handleChecks(exchange, path, query, "readyz", this.#readyzChecks)
     );
   }
 
@@ -80,12 +86,12 @@ export class HealthEndpoints {
     path: string,
     query: string,
     type: "livez" | "readyz",
-    checks: readonly Check[],
+    checks: readonly HealthCheck[],
   ): boolean {
     const root = `/${type}`;
     if (path !== root && !path.startsWith(`${root}/`)) return false;
     const parameters = new URLSearchParams(query);
-    let chosen: readonly Check[];
+    let chosen: readonly HealthCheck[];
     if (path === root) {
       const excluded = parameters.getAll("exclude");
       chosen = checks.filter((check) => !excluded.includes(check.name));
@@ -142,7 +148,7 @@ export class HealthEndpoints {
   async #runChecks(
     exchange: HttpExchange,
     type: "livez" | "readyz",
-    checks: readonly Check[],
+    checks: readonly HealthCheck[],
     isVerbose: boolean,
   ): Promise<void> {
     const failures = await Promise.all(checks.map((check) => check.run(this.#probe)));

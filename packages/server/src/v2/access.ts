@@ -7,6 +7,7 @@
 import { bytesToLatin1, bytesToUtf8, utf8ToBytes } from "@kvorum/base";
 import type { authpb, RequestError } from "@kvorum/proto";
 import type { ByteText } from "@kvorum/store";
+import { certificatePrincipal, type Principal } from "../auth/callers.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import { type Accounts, GUEST, ROOT, type Role, type User } from "./accounts.ts";
@@ -45,9 +46,17 @@ export interface AccessOptions {
 /** Each check calls back at most once. It does not call back if the client disconnects first. */
 export class Access {
   readonly #options: AccessOptions;
+  readonly #verified = new WeakMap<HttpExchange, string>();
 
   constructor(options: AccessOptions) {
     this.#options = options;
+  }
+
+  /** Returns the user whose password the checks have verified, or else the certificate's holder. */
+  principalOf(exchange: HttpExchange): Principal {
+    const user = this.#verified.get(exchange);
+    if (user !== undefined) return { user, auth: "basic" };
+    return certificatePrincipal(exchange.tlsCommonName);
   }
 
   /**
@@ -127,9 +136,7 @@ export class Access {
       return;
     }
     const user = accounts.user(sent.name);
-    this.#verify(exchange, sent.password, user?.password ?? "", (isRight) =>
-      done(isRight ? user : null),
-    );
+    this.#verify(exchange, sent, user?.password ?? "", (isRight) => done(isRight ? user : null));
   }
 
   #checkV3Root(exchange: HttpExchange, done: (isRoot: boolean) => void): void {
@@ -151,19 +158,21 @@ export class Access {
     };
     const stored = rootPassword();
     // The role or the password may change during the verification.
-    this.#verify(exchange, sent.password, stored, (isRight) =>
-      done(isRight && rootPassword() === stored),
-    );
+    this.#verify(exchange, sent, stored, (isRight) => done(isRight && rootPassword() === stored));
   }
 
   /** @param hash - a bcrypt hash. No password matches an empty string. */
   #verify(
     exchange: HttpExchange,
-    password: string,
+    { name, password }: { name: string; password: string },
     hash: string,
-    done: (isRight: boolean) => void,
+    decided: (isRight: boolean) => void,
   ): void {
     const { passwords } = this.#options;
+    const done = (isRight: boolean): void => {
+      if (isRight) this.#verified.set(exchange, name);
+      decided(isRight);
+    };
     if (passwords.isRemembered(password, hash)) {
       done(true);
       return;

@@ -6,6 +6,7 @@
 import { bytesToLatin1, type Scheduler, type Timers, utf8ToBytes } from "@kvorum/base";
 import type { AppendStatistics } from "@kvorum/member";
 import type { LogLevel } from "@kvorum/telemetry";
+import type { Principal } from "../auth/callers.ts";
 import type { Passwords } from "../auth/passwords.ts";
 import { BodyReading } from "../http/body-reading.ts";
 import type { HttpExchange } from "../http/exchange.ts";
@@ -110,6 +111,11 @@ export class V2Api {
     } else if (path === "/config/local/log") {
       if (allowsMethod(exchange, ["PUT"])) this.#logLevel(exchange);
     } else notFound(exchange);
+  }
+
+  /** The sender of a request that `handle` has authenticated. */
+  principalOf(exchange: HttpExchange): Principal {
+    return this.#access.principalOf(exchange);
   }
 
   /** Closes all watches. */
