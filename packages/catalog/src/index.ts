@@ -1,4 +1,9 @@
 /** The service catalog without I/O: keys, values, the in-memory view and the health state machines. */
+
+export { assignedChecker } from "./checking/assignment.ts";
+export { Checker, type CheckerPorts } from "./checking/checker.ts";
+export type { HealthWrite } from "./checking/instance-monitor.ts";
+export { ProbeLoop, type TimePorts } from "./checking/probe-loop.ts";
 export * from "./model/address.ts";
 export * from "./model/assessment.ts";
 export * from "./model/check.ts";
@@ -8,6 +13,7 @@ export * from "./model/keys.ts";
 export * from "./model/limits.ts";
 export * from "./model/listing.ts";
 export * from "./model/records.ts";
+export * from "./reports/reports.ts";
 export * from "./view/catalog-view.ts";
 export * from "./view/instance.ts";
 export type { Services } from "./view/service-table.ts";

@@ -31,7 +31,9 @@ import { type Services, ServiceTable } from "./service-table.ts";
 export interface KeyUpdate {
   readonly key: string;
   /** Null for a deletion. */
-  readonly entry: (Omit<Stored<unknown>, "value"> & { readonly valueBytes: Uint8Array }) | null;
+  readonly entry:
+    | (Omit<Stored<unknown>, "key" | "value"> & { readonly valueBytes: Uint8Array })
+    | null;
 }
 
 export interface InstanceChange {
@@ -168,6 +170,11 @@ export class CatalogView {
     return this.#unreadable;
   }
 
+  /** The last write to a key of the catalog, even if its value is unreadable; 0 if it does not exist. */
+  revisionOfKey(key: string): number {
+    return this.#keyRevisions.get(key) ?? 0;
+  }
+
   /**
    * Calls `listener` synchronously after each change. The first call follows the load and reports every
    * instance as new. The listener must not throw. Returns a function that unsubscribes.
@@ -239,6 +246,7 @@ export class CatalogView {
       if (entry !== null && entry.valueBytes.length > MAX_VALUE_BYTES)
         throw invalid(`the value is larger than ${MAX_VALUE_BYTES} bytes`);
       const stored = entry && {
+        key,
         value: bytesToUtf8(entry.valueBytes),
         revision: entry.revision,
         createRevision: entry.createRevision,

@@ -10,6 +10,7 @@ import type { CheckResult, CheckStatus, Health } from "../model/records.ts";
 
 /** A decoded value with the metadata of its key. */
 export interface Stored<Value> {
+  readonly key: string;
   readonly value: Value;
   readonly revision: number;
   readonly createRevision: number;
@@ -108,4 +109,11 @@ export function buildInstance(
     modRevision: Math.max(owner.revision, stored?.revision ?? 0, keys.health?.revision ?? 0),
     keys,
   };
+}
+
+/** Returns an instance that has a listing as it appears to a reader of that key alone. */
+export function listingOnly(instance: Instance): Instance {
+  if (instance.definition === null) return instance;
+  const keys = { ...instance.keys, definition: null, health: null, beats: NO_KEYS.beats };
+  return buildInstance(instance, keys, () => ({ node: null, nodeDrain: null }))!;
 }

@@ -1,0 +1,36 @@
+/** Divides the instances among the live checkers by rendezvous hashing. */
+
+import { isNetworkCheck } from "../model/check.ts";
+import type { CatalogView } from "../view/catalog-view.ts";
+import type { Instance } from "../view/instance.ts";
+
+/**
+ * Returns the ID of the member that checks an instance, or null if none does. When a checker joins or
+ * leaves, only its own share moves.
+ */
+export function assignedChecker(
+  instance: Pick<Instance, "service" | "id" | "definition">,
+  checkers: CatalogView["checkers"],
+): string | null {
+  const { definition } = instance;
+  if (definition === null || definition.isCheckedByAgent) return null;
+  const needsProbes = definition.checks.some(isNetworkCheck);
+  let best: { readonly id: string; readonly score: number } | null = null;
+  for (const [id, { value }] of checkers) {
+    if (needsProbes && !value.canProbe) continue;
+    const score = hash(`${id}/${instance.service}/${instance.id}`);
+    if (best === null || score > best.score || (score === best.score && id < best.id))
+      best = { id, score };
+  }
+  return best?.id ?? null;
+}
+
+/** FNV-1a with MurmurHash3's finalizer. Members of different releases must agree on it. */
+function hash(text: string): number {
+  let state = 0x811c9dc5;
+  for (let at = 0; at < text.length; at++)
+    state = Math.imul(state ^ text.charCodeAt(at), 0x01000193);
+  state = Math.imul(state ^ (state >>> 16), 0x85ebca6b);
+  state = Math.imul(state ^ (state >>> 13), 0xc2b2ae35);
+  return (state ^ (state >>> 16)) >>> 0;
+}

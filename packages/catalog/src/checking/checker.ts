@@ -1,0 +1,118 @@
+import type { CatalogChange } from "../view/catalog-view.ts";
+import type { Instance } from "../view/instance.ts";
+import { FairQueue } from "./fair-queue.ts";
+import { InstanceMonitor, type MonitorContext, type MonitorPorts } from "./instance-monitor.ts";
+import {
+  CONFIRMATION_DELAY_MS,
+  MAX_PROBES_IN_FLIGHT,
+  MAX_PROBES_PER_SERVICE,
+  MAX_WRITES_IN_FLIGHT,
+  SAMPLE_SIZE,
+} from "./limits.ts";
+
+export interface CheckerPorts extends MonitorPorts {
+  /** Whether this checker is responsible for a local instance that has a definition. */
+  owns(instance: Instance): boolean;
+  /**
+   * Hands all instances over to the other checkers. Resolves with false, and changes nothing, if this
+   * checker is the last one. Must not reject. An agent omits it.
+   */
+  resign?(): Promise<boolean>;
+}
+
+/** Monitors the instances that a member or an agent is responsible for, until `stop()`. */
+export class Checker {
+  readonly #ports: CheckerPorts;
+  readonly #context: MonitorContext;
+  readonly #monitors = new Map<string, InstanceMonitor>();
+  readonly #unsubscribe: () => void;
+  #sample: readonly InstanceMonitor[] = [];
+  #sampledMs = Number.NEGATIVE_INFINITY;
+  /** The attempt to resign that the current sample has caused. */
+  #resignation: Promise<boolean> | null = null;
+
+  constructor(ports: CheckerPorts) {
+    this.#ports = ports;
+    this.#context = {
+      ports,
+      probes: new FairQueue(ports.timers, MAX_PROBES_IN_FLIGHT, MAX_PROBES_PER_SERVICE),
+      writes: new FairQueue(ports.timers, MAX_WRITES_IN_FLIGHT, MAX_WRITES_IN_FLIGHT),
+      held: new Set(),
+      onSuspect: () => this.#probeSample(),
+      acceptsFailure: () => this.#acceptsFailure(),
+    };
+    this.#unsubscribe = ports.view.subscribe((change) => this.#onChange(change));
+    if (ports.view.isLoaded) this.#reassign();
+  }
+
+  get instanceCount(): number {
+    return this.#monitors.size;
+  }
+
+  /** The number of probes that are due but wait for a free slot. */
+  get waitingProbeCount(): number {
+    return this.#context.probes.waitingCount;
+  }
+
+  stop(): void {
+    this.#unsubscribe();
+    for (const monitor of this.#monitors.values()) monitor.stop();
+    this.#monitors.clear();
+  }
+
+  #onChange({ instances, checkersChanged }: CatalogChange): void {
+    const services = new Set<string>();
+    for (const { previous, current } of instances) {
+      const { datacenter, service, id } = (current ?? previous)!;
+      if (datacenter !== this.#ports.view.layout.datacenter) continue;
+      this.#assign(`${service}/${id}`, current);
+      services.add(service);
+    }
+    if (checkersChanged) this.#reassign();
+    // A hold is lifted when the service loses its last listed instance.
+    for (const monitor of [...this.#context.held])
+      if (services.has(monitor.instance.service)) monitor.reconcile();
+  }
+
+  #reassign(): void {
+    for (const instance of this.#ports.view.local.all())
+      this.#assign(`${instance.service}/${instance.id}`, instance);
+  }
+
+  #assign(path: string, instance: Instance | null): void {
+    const monitor = this.#monitors.get(path);
+    if (instance?.definition == null || !this.#ports.owns(instance)) {
+      monitor?.stop();
+      this.#monitors.delete(path);
+    } else if (monitor === undefined)
+      this.#monitors.set(path, new InstanceMonitor(instance, this.#context));
+    else if (monitor.instance !== instance) monitor.update(instance);
+  }
+
+  /**
+   * Regular probes are spread over their interval, so a checker that cannot reach its targets would unlist
+   * many of them before it noticed the pattern. Probing a sample now reveals it before the first write.
+   */
+  #probeSample(): void {
+    const nowMs = this.#ports.clock.monotonicMs();
+    if (this.#ports.resign === undefined || nowMs - this.#sampledMs < CONFIRMATION_DELAY_MS) return;
+    this.#sampledMs = nowMs;
+    this.#resignation = null;
+    const listed = [...this.#monitors.values()].filter(
+      ({ isProbed, instance }) => isProbed && instance.isListed,
+    );
+    const length = listed.length < SAMPLE_SIZE ? 0 : SAMPLE_SIZE;
+    this.#sample = Array.from(
+      { length },
+      (_, at) => listed[Math.floor((at * listed.length) / length)]!,
+    );
+    for (const monitor of this.#sample) monitor.expedite();
+  }
+
+  async #acceptsFailure(): Promise<boolean> {
+    const failing = this.#sample.filter(({ isFailing }) => isFailing);
+    if (failing.length <= SAMPLE_SIZE / 2) return true;
+    this.#resignation ??= this.#ports.resign!();
+    return !(await this.#resignation);
+  }
+}

@@ -1,0 +1,37 @@
+import { worstState } from "../model/assessment.ts";
+import type { CheckStatus, Health } from "../model/records.ts";
+import {
+  FLAP_CHANGES,
+  FLAP_WINDOW_MS,
+  MAX_HOLD_MS,
+  MAX_STORED_CHANGES,
+  MIN_HOLD_MS,
+} from "./limits.ts";
+
+/**
+ * Returns the health record for the current statuses. The history is stored with it, so damping
+ * survives a change of checker.
+ *
+ * @param hasListedPeer - whether the service has another listed instance. A flapping instance is better
+ *   than none.
+ */
+export function nextHealth(
+  stored: Health | null,
+  checks: readonly CheckStatus[],
+  nowMs: number,
+  hasListedPeer: () => boolean,
+): Health | null {
+  if (checks.length === 0) return null;
+  if (stored === null) return { checks, changesMs: [], heldUntilMs: 0 };
+  const isCritical = worstState(checks) === "critical";
+  let { changesMs, heldUntilMs } = stored;
+  if (isCritical !== (worstState(stored.checks) === "critical")) {
+    const recent = changesMs.filter((atMs) => nowMs - atMs < FLAP_WINDOW_MS);
+    const doublings = Math.floor((recent.length - FLAP_CHANGES) / 2);
+    heldUntilMs = doublings < 0 ? 0 : nowMs + Math.min(MIN_HOLD_MS * 2 ** doublings, MAX_HOLD_MS);
+    changesMs = [...recent, nowMs].slice(-MAX_STORED_CHANGES);
+  }
+  // A hold that exceeds the maximum was written by a member whose clock is ahead.
+  const isHeld = !isCritical && heldUntilMs > nowMs && heldUntilMs <= nowMs + MAX_HOLD_MS;
+  return { checks, changesMs, heldUntilMs: isHeld && hasListedPeer() ? heldUntilMs : 0 };
+}

@@ -1,0 +1,243 @@
+import type { TimerHandle } from "@kvorum/base";
+import { assess } from "../model/assessment.ts";
+import type { ProbedCheck } from "../model/check.ts";
+import type { Definition } from "../model/definition.ts";
+import { healthKey, type InstanceName } from "../model/keys.ts";
+import type { CheckResult, CheckStatus } from "../model/records.ts";
+import type { CatalogView } from "../view/catalog-view.ts";
+import { factsOf, type Instance } from "../view/instance.ts";
+import type { FairQueue } from "./fair-queue.ts";
+import { nextHealth } from "./flap-damping.ts";
+import { WRITE_RETRY_MS } from "./limits.ts";
+import { ProbeLoop, type TimePorts } from "./probe-loop.ts";
+
+/** One transaction. It must apply only if both revisions still hold and the checker is still live. */
+export interface HealthWrite extends InstanceName {
+  readonly definitionRevision: number;
+  /** 0 if there is no health key. */
+  readonly healthRevision: number;
+  /** The lease of the definition, which the other keys share. */
+  readonly lease: bigint | null;
+  /** The new value of the health key. Null deletes the key, and undefined leaves it unchanged. */
+  readonly health: string | null | undefined;
+  /** The same for the listing. */
+  readonly listing: string | null | undefined;
+  /** If true, all keys of the instance are deleted instead. */
+  readonly isExpired: boolean;
+  /** For the log. */
+  readonly reasons: readonly string[];
+}
+
+/** None of the promises may reject. */
+export interface MonitorPorts extends TimePorts {
+  readonly view: CatalogView;
+  probe(instance: Instance, check: ProbedCheck): Promise<CheckResult>;
+  /** Resolves with true after a round trip to a quorum. */
+  isConnected(): Promise<boolean>;
+  /** The outcome is read from the view. A write that has no effect is retried. */
+  write(write: HealthWrite): Promise<void>;
+}
+
+/** What the monitors of one checker share. */
+export interface MonitorContext {
+  readonly ports: MonitorPorts;
+  readonly probes: FairQueue;
+  readonly writes: FairQueue;
+  /** The monitors whose instances are held by flap damping. */
+  readonly held: Set<InstanceMonitor>;
+  onSuspect(): void;
+  acceptsFailure(): Promise<boolean>;
+}
+
+interface Probed {
+  /** The check as JSON. */
+  readonly settings: string;
+  loop: ProbeLoop | null;
+  /** A state change that the view does not show yet. */
+  unwritten: CheckStatus | null;
+}
+
+/**
+ * Runs the checks of one instance, and keeps its health and listing in line with them. The stored health is
+ * the state; the monitor adds only streaks and unwritten changes, so a successor loses nothing that matters.
+ */
+export class InstanceMonitor {
+  readonly #context: MonitorContext;
+  readonly #probed = new Map<string, Probed>();
+  #instance: Instance;
+  #timer: TimerHandle | null = null;
+  #queued: TimerHandle | null = null;
+  /** "settling" lasts from the end of a write until the view changes or `WRITE_RETRY_MS` has passed. */
+  #phase: "idle" | "writing" | "settling" | "stopped" = "idle";
+
+  /** @param instance - must have a definition. */
+  constructor(instance: Instance, context: MonitorContext) {
+    this.#context = context;
+    this.#instance = instance;
+    this.update(instance);
+  }
+
+  get instance(): Instance {
+    return this.#instance;
+  }
+
+  get isProbed(): boolean {
+    return this.#probed.size > 0;
+  }
+
+  get isFailing(): boolean {
+    return [...this.#probed.values()].some(({ loop }) => loop?.isFailing === true);
+  }
+
+  expedite(): void {
+    for (const { loop } of this.#probed.values()) loop?.expedite();
+  }
+
+  update(instance: Instance): void {
+    this.#instance = instance;
+    const checks = this.#definition.checks.filter((check) => check.type !== "ttl");
+    const current = new Set(checks.map((check) => JSON.stringify(check)));
+    for (const [id, probed] of this.#probed) {
+      if (!current.has(probed.settings)) {
+        probed.loop?.stop();
+        this.#probed.delete(id);
+      } else if (probed.unwritten !== null && isSame(probed.unwritten, this.#viewed(id)))
+        probed.unwritten = null;
+    }
+    for (const check of checks) if (!this.#probed.has(check.id)) this.#startProbing(check);
+    if (this.#phase === "settling") this.#phase = "idle";
+    this.reconcile();
+  }
+
+  stop(): void {
+    this.#phase = "stopped";
+    this.#timer?.cancel();
+    this.#queued?.cancel();
+    this.#context.held.delete(this);
+    for (const { loop } of this.#probed.values()) loop?.stop();
+  }
+
+  /** Queues a write if the stored keys differ from what they should be. */
+  reconcile(): void {
+    if (this.#phase === "idle" && this.#plan() !== null)
+      this.#queued = this.#context.writes.add(this.#instance.service, this.#write);
+  }
+
+  get #definition(): Definition {
+    return this.#instance.definition!;
+  }
+
+  #viewed(id: string): CheckStatus {
+    return this.#instance.checks.find((status) => status.id === id)!;
+  }
+
+  #startProbing(check: ProbedCheck): void {
+    const context = this.#context;
+    const probed: Probed = { settings: JSON.stringify(check), loop: null, unwritten: null };
+    const status = (): CheckStatus => probed.unwritten ?? this.#viewed(check.id);
+    this.#probed.set(check.id, probed);
+    probed.loop = new ProbeLoop(
+      check,
+      {
+        status,
+        enqueue: (job) => context.probes.add(this.#instance.service, job),
+        probe: () => context.ports.probe(this.#instance, check),
+        isConnected: () => context.ports.isConnected(),
+        acceptsFailure: () => context.acceptsFailure(),
+        onResult: (next) => {
+          const hasChanged = !isSame(next, status());
+          if (hasChanged) probed.unwritten = next;
+          if (next.state !== "critical" && probed.loop?.isFailing === true) context.onSuspect();
+          if (hasChanged || next.state === "critical") this.reconcile();
+        },
+      },
+      context.ports,
+    );
+  }
+
+  /** Plans again when it runs, because the state may have changed while it was queued. */
+  readonly #write = async (): Promise<void> => {
+    const write = this.#phase === "idle" ? this.#plan() : null;
+    if (write === null) return;
+    const planned = this.#instance;
+    this.#phase = "writing";
+    await this.#context.ports.write(write);
+    if (this.#phase !== "writing") return;
+    this.#phase = this.#instance === planned ? "settling" : "idle";
+    this.#wakeAfter(WRITE_RETRY_MS);
+    this.reconcile();
+  };
+
+  #wakeAfter(delayMs: number): void {
+    this.#timer?.cancel();
+    if (delayMs === Number.POSITIVE_INFINITY) return;
+    this.#timer = this.#context.ports.timers.after(delayMs, () => {
+      if (this.#phase === "settling") this.#phase = "idle";
+      this.reconcile();
+    });
+  }
+
+  #plan(): HealthWrite | null {
+    const { view, clock } = this.#context.ports;
+    const { service, id, keys } = this.#instance;
+    const definition = this.#definition;
+    const nowMs = Math.floor(clock.wallMs());
+    const statuses = this.#statuses(nowMs);
+    const stored = keys.health?.value ?? null;
+    const health = nextHealth(stored, statuses, nowMs, () =>
+      view.local.instances(service).some((other) => other.isListed && other.id !== id),
+    );
+    const heldUntilMs = health?.heldUntilMs || Number.POSITIVE_INFINITY;
+    if (heldUntilMs === Number.POSITIVE_INFINITY) this.#context.held.delete(this);
+    else this.#context.held.add(this);
+    const expiresMs = this.#expiresMs(statuses);
+    const isExpired = expiresMs <= nowMs;
+    this.#wakeAfter(isExpired ? WRITE_RETRY_MS : Math.min(heldUntilMs, expiresMs) - nowMs);
+
+    const facts = factsOf(keys, definition, view.nodeFacts(definition.node));
+    const { listingValue, reasons } = assess({ ...facts, health });
+    const { revision, lease } = keys.definition!;
+    const isHealthCurrent =
+      JSON.stringify(health) === JSON.stringify(stored) &&
+      (keys.health ?? { lease }).lease === lease;
+    const isListingCurrent =
+      listingValue === (keys.listing?.text ?? null) && (keys.listing ?? { lease }).lease === lease;
+    if (isHealthCurrent && isListingCurrent && !isExpired) return null;
+    return {
+      service,
+      id,
+      definitionRevision: revision,
+      healthRevision: view.revisionOfKey(healthKey(this.#instance)),
+      lease,
+      health: isHealthCurrent ? undefined : health && JSON.stringify(health),
+      listing: isListingCurrent ? undefined : listingValue,
+      isExpired,
+      reasons,
+    };
+  }
+
+  /** The statuses to store. A probed check has none until its first result. */
+  #statuses(nowMs: number): CheckStatus[] {
+    return this.#instance.checks.flatMap((viewed) => {
+      const probed = this.#probed.get(viewed.id);
+      if (probed === undefined) return [{ ...viewed, sinceMs: viewed.sinceMs || nowMs }];
+      const status = probed.unwritten ?? viewed;
+      return status.sinceMs === 0 ? [] : [status];
+    });
+  }
+
+  /** A stored failure counts only once this checker has seen it too, because it may be days old. */
+  #expiresMs(statuses: readonly CheckStatus[]): number {
+    const { deregisterAfterMs } = this.#definition;
+    if (deregisterAfterMs === 0 || this.#instance.keys.definition!.lease !== null)
+      return Number.POSITIVE_INFINITY;
+    const failed = statuses.filter(
+      ({ id, state }) => state === "critical" && (this.#probed.get(id)?.loop?.isFailing ?? true),
+    );
+    return Math.min(...failed.map(({ sinceMs }) => sinceMs)) + deregisterAfterMs;
+  }
+}
+
+function isSame(a: CheckStatus, b: CheckStatus): boolean {
+  return a.state === b.state && a.sinceMs === b.sinceMs;
+}

@@ -1,0 +1,29 @@
+/** Turns the results of one check into state changes. */
+
+import { HEALTH_STATES, type ProbeSchedule } from "../model/check.ts";
+import { type CheckResult, type CheckStatus, shortReason } from "../model/records.ts";
+
+export interface Progress {
+  readonly status: CheckStatus;
+  /** The number of consecutive results that were better (positive) or worse (negative) than `status`. */
+  readonly streak: number;
+}
+
+/** `status` keeps its identity unless the state changes or the check gets its first result. */
+export function observe(
+  { status, streak }: Progress,
+  result: CheckResult,
+  schedule: ProbeSchedule,
+  nowMs: number,
+): Progress {
+  const direction = Math.sign(
+    HEALTH_STATES.indexOf(status.state) - HEALTH_STATES.indexOf(result.state),
+  );
+  const next = Math.sign(streak) === direction ? streak + direction : direction;
+  const isFirst = status.sinceMs === 0 && direction >= 0;
+  const isConfirmed =
+    next >= schedule.successesBeforePassing || -next >= schedule.failuresBeforeCritical;
+  if (!isFirst && !isConfirmed) return { status, streak: next };
+  const reason = shortReason(result.reason);
+  return { status: { id: status.id, state: result.state, reason, sinceMs: nowMs }, streak: 0 };
+}
