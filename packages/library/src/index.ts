@@ -39,6 +39,7 @@ export type { QueueOptions } from "./recipes/queue-retries.ts";
 export { ReadWriteLock } from "./recipes/read-write-lock.ts";
 export { Schedule } from "./recipes/schedule.ts";
 export { Semaphore } from "./recipes/semaphore.ts";
+export type { ServiceCheck } from "./recipes/service-checks.ts";
 export {
   type Registration,
   type ServiceInstance,

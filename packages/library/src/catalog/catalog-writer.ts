@@ -34,7 +34,7 @@ import { MAX_UPDATE_ATTEMPTS } from "../limits.ts";
 import type { CallOptions } from "../options.ts";
 import type { Store } from "../store.ts";
 import type { Operation } from "../transaction.ts";
-import { readCheckers, unlessDenied } from "./read-catalog.ts";
+import { readCheckers, tryDecode, unlessDenied } from "./lenient-reads.ts";
 
 /** The keys of one instance, read at one revision. An unreadable value is treated as absent. */
 interface Current {
@@ -119,7 +119,7 @@ export class CatalogWriter {
 
   /** Unlists an instance until `resume()`. Its checks keep running. */
   async drain(name: InstanceName, reason: string, options: CallOptions = {}): Promise<void> {
-    await this.#setDrain(name, this.#newDrain(reason), options);
+    await this.#setDrain(name, this.newDrain(reason), options);
   }
 
   async resume(name: InstanceName, options: CallOptions = {}): Promise<void> {
@@ -129,7 +129,7 @@ export class CatalogWriter {
   /** Checkers and agents unlist the node's instances until `resumeNode()`. */
   async drainNode(node: string, reason: string, options: CallOptions = {}): Promise<void> {
     const key = nodeDrainKey(checkName("the node name", node));
-    await this.#store.put(key, JSON.stringify(this.#newDrain(reason)), options);
+    await this.#store.put(key, JSON.stringify(this.newDrain(reason)), options);
   }
 
   /** Returns false if the node was not drained. */
@@ -175,7 +175,7 @@ export class CatalogWriter {
     });
   }
 
-  #newDrain(reason: string): Drain {
+  newDrain(reason: string): Drain {
     return { reason: shortReason(reason), sinceMs: Math.floor(this.#store.ports.clock.wallMs()) };
   }
 
@@ -315,16 +315,4 @@ function findTtlCheck(name: InstanceName, definition: Definition, id: string | n
 
 function revisionCondition(current: Current, key: string) {
   return { key, revision: current.entries.get(key)?.revision ?? 0 };
-}
-
-function tryDecode<Value>(
-  entry: Entry | null | undefined,
-  decode: (text: string) => Value,
-): Value | null {
-  try {
-    return entry == null ? null : decode(entry.value);
-  } catch {
-    // The view reports unreadable values. A writer replaces them.
-    return null;
-  }
 }

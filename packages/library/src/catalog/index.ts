@@ -1,4 +1,5 @@
 /** `@kvorum/library/catalog`: access to the service catalog for the extensions and commands. Not public. */
 export { CatalogFollower } from "./catalog-follower.ts";
 export { CatalogWriter } from "./catalog-writer.ts";
-export { catalogPrefixes, readCatalog, readCheckers, unlessDenied } from "./read-catalog.ts";
+export { readCheckers, unlessDenied } from "./lenient-reads.ts";
+export { catalogPrefixes, readCatalog } from "./read-catalog.ts";

@@ -1,19 +1,9 @@
 /** Reads the catalog into a `CatalogView`. */
 
-import {
-  CATALOG_ROOT,
-  type CatalogLayout,
-  CatalogView,
-  CHECKERS_PREFIX,
-  type CheckerRecord,
-  DEFAULT_LAYOUT,
-  type KeyUpdate,
-} from "@kvorum/catalog";
-import { ClientError } from "@kvorum/client";
+import { CATALOG_ROOT, type CatalogLayout, CatalogView, type KeyUpdate } from "@kvorum/catalog";
 import type { Entry } from "../entry.ts";
 import { keyText } from "../keys.ts";
 import { DEFAULT_PAGE_KEYS } from "../limits.ts";
-import type { CallOptions } from "../options.ts";
 import type { ReadOptions, Store } from "../store.ts";
 
 export function catalogPrefixes(layout: CatalogLayout): string[] {
@@ -21,7 +11,7 @@ export function catalogPrefixes(layout: CatalogLayout): string[] {
 }
 
 /** Returns no update for a key that is not valid UTF-8. */
-export function toUpdates(entries: readonly Entry<unknown>[]): KeyUpdate[] {
+function toUpdates(entries: readonly Entry<unknown>[]): KeyUpdate[] {
   return entries.flatMap((entry) => {
     const key = keyText(entry.keyBytes);
     return key === null ? [] : [{ key, entry }];
@@ -64,25 +54,4 @@ export async function readCatalog(
   const view = new CatalogView(layout);
   await loadCatalog(store, view, prefixes, options);
   return view;
-}
-
-/** Returns the live checkers, or null if the caller may not read them. */
-export async function readCheckers(
-  store: Store<unknown>,
-  options: CallOptions = {},
-): Promise<CheckerRecord[] | null> {
-  const entries = await unlessDenied(store.getAll({ prefix: CHECKERS_PREFIX }, options));
-  if (entries === null) return null;
-  const view = new CatalogView(DEFAULT_LAYOUT);
-  view.apply(toUpdates(entries), 0);
-  return [...view.checkers.values()].map(({ value }) => value);
-}
-
-export async function unlessDenied<Result>(call: Promise<Result>): Promise<Result | null> {
-  try {
-    return await call;
-  } catch (error) {
-    if (error instanceof ClientError && error.code === "PermissionDenied") return null;
-    throw error;
-  }
 }

@@ -8,7 +8,9 @@ import {
   type Schema,
   warnOnce,
 } from "@kvorum/base/options";
+import { type Definition, type InstanceName, parseDefinition } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
+import { CatalogWriter } from "../catalog/catalog-writer.ts";
 import { checkedJsonCodec } from "../codecs.ts";
 import type { Entry } from "../entry.ts";
 import type { Lease } from "../lease.ts";
@@ -18,13 +20,18 @@ import { callRules, callSchema, ttlRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
 import { LiveMap, type LiveOptions } from "./live-map.ts";
 import { checkRecipe } from "./schemas.ts";
+import type { ServiceCheck } from "./service-checks.ts";
 
 /** One instance of a service in a `ServiceRegistry`. */
 export interface ServiceInstance {
   /** The address that clients connect to, such as `10.0.0.7:8080`. */
   readonly address: string;
-  /** Further information for clients, such as a version, zone or weight. */
+  /** Further information for clients, such as a version or zone. */
   readonly metadata?: Readonly<Record<string, string>>;
+  /** Labels that clients can select by, for example in DNS. */
+  readonly tags?: readonly string[];
+  /** The instance's relative share of the traffic, from 0 to 65535. Default 1. */
+  readonly weight?: number;
 }
 
 /** Release 0.1.0 stored any object that a JavaScript caller passed, so `address` may be absent. */
@@ -34,9 +41,15 @@ const instanceCodec = checkedJsonCodec<ServiceInstance>(
 );
 
 const registerSchema: Schema = {
-  options: { ...callRules, ttlSeconds: ttlRule, id: aliased(must.string, "instanceId") },
+  options: {
+    ...callRules,
+    ttlSeconds: ttlRule,
+    id: aliased(must.string, "instanceId"),
+    checks: aliased(must.array, "check", "healthCheck", "healthChecks"),
+    node: must.string,
+  },
   mistakes: [
-    [["metadata", "address"], "it belongs to the instance"],
+    [["metadata", "address", "tags", "weight"], "it belongs to the instance"],
     [["lease"], "a registration has its own lease"],
   ],
 };
@@ -47,6 +60,7 @@ const registerSchema: Schema = {
  */
 export class ServiceRegistry {
   readonly #store: Store<ServiceInstance>;
+  readonly #writer: CatalogWriter;
 
   /**
    * Creates a registry. Instances are stored as JSON under `<prefix><service>/<id>`, so the service `api` also
@@ -57,6 +71,7 @@ export class ServiceRegistry {
   constructor(store: Store<unknown>, prefix = "services/") {
     checkRecipe("ServiceRegistry", store, prefix, undefined);
     this.#store = store.namespace(prefix).values(instanceCodec);
+    this.#writer = new CatalogWriter(store, prefix);
   }
 
   /**
@@ -64,19 +79,30 @@ export class ServiceRegistry {
    *
    * @param options.ttlSeconds - how long the instance stays listed after a crash. Default 15.
    * @param options.id - the ID of the instance. Default: a random UUID.
+   * @param options.checks - the instance is listed only while none of these is critical. With an empty list,
+   *   the instance has no checks but can be drained.
+   * @param options.node - the host, as `kvorum agent` names it. Its checks and its drain apply to the instance.
    */
   async register(
     service: string,
     instance: ServiceInstance,
-    options: CallOptions & { readonly ttlSeconds?: number; readonly id?: string } = {},
+    options: CallOptions & {
+      readonly ttlSeconds?: number;
+      readonly id?: string;
+      readonly checks?: readonly ServiceCheck[];
+      readonly node?: string;
+    } = {},
   ): Promise<Registration> {
     checkOptions("register()", options, registerSchema);
-    const { ttlSeconds = DEFAULT_TTL_SECONDS, id = crypto.randomUUID() } = options;
+    const { ttlSeconds = DEFAULT_TTL_SECONDS, id = crypto.randomUUID(), checks, node } = options;
+    const key = prefixOf("register()", service) + id;
+    const catalog = { writer: this.#writer, name: { service, id }, checks, node };
     const registration = new Registration(
       this.#store,
-      prefixOf("register()", service) + id,
+      key,
       instance,
       ttlSeconds,
+      (checks ?? node) == null ? null : catalog,
     );
     await registration.renew(callOptions(options));
     return registration;
@@ -114,13 +140,37 @@ function readable(entry: Entry<ServiceInstance>): readonly ServiceInstance[] {
   }
 }
 
+/**
+ * What a registration needs if it stores a definition and leaves the listing to a checker.
+ *
+ * @internal
+ */
+interface CatalogEntry {
+  readonly writer: CatalogWriter;
+  readonly name: InstanceName;
+  readonly checks: readonly ServiceCheck[] | undefined;
+  readonly node: string | undefined;
+}
+
+const beatSchema: Schema = {
+  options: {
+    ...callRules,
+    check: aliased(must.string, "id"),
+    state: aliased(must.oneOf("passing", "warning", "critical"), "status"),
+    reason: aliased(must.string, "note", "output"),
+  },
+};
+
 /** A registered service instance; see `ServiceRegistry.register()`. */
 export class Registration {
   /** The key of the instance, `<service>/<id>`, relative to the registry's prefix. */
   readonly key: string;
   readonly #store: Store<ServiceInstance>;
   readonly #ttlSeconds: number;
+  readonly #catalog: CatalogEntry | null;
   #instance: ServiceInstance;
+  /** Kept here too, so that registering again after an outage does not undo `drain()`. */
+  #drain: Definition["drain"] = null;
   #lease: Lease | null = null;
   #isClosed = false;
 
@@ -130,11 +180,13 @@ export class Registration {
     key: string,
     instance: ServiceInstance,
     ttlSeconds: number,
+    catalog: CatalogEntry | null,
   ) {
     this.#store = store;
     this.key = key;
     this.#instance = instance;
     this.#ttlSeconds = ttlSeconds;
+    this.#catalog = catalog;
   }
 
   /** Registers the instance under a new lease, and again whenever that lease is lost. This is automatic. */
@@ -143,7 +195,7 @@ export class Registration {
     // Set before the put, so that close() also removes a put that is in flight.
     this.#lease = lease;
     try {
-      if (!this.#isClosed) await this.#store.put(this.key, this.#instance, { ...options, lease });
+      if (!this.#isClosed) await this.#write(lease, options);
     } catch (error) {
       await lease.release().catch(() => {
         // The lease is no longer renewed and expires; the caller needs the original error.
@@ -155,18 +207,55 @@ export class Registration {
     else lease.signal.addEventListener("abort", () => this.#heal(), { once: true });
   }
 
-  /** Replaces the address and metadata of the instance. */
+  /** Replaces the address, metadata, tags and weight of the instance. */
   update(instance: ServiceInstance, options?: CallOptions): Promise<void>;
-  /** Replaces the address and metadata. This overload lets you pass the method as a callback. */
+  /** Replaces the instance's details. This overload lets you pass the method as a callback. */
   update(instance: ServiceInstance): Promise<void>;
   async update(instance: ServiceInstance, options: CallOptions = {}): Promise<void> {
     checkOptions("Registration.update()", options, callSchema);
     // An invalid instance must fail here, not in a later automatic renewal.
     instanceCodec.encode(instance);
+    if (this.#catalog !== null) definitionOf(instance, this.#catalog);
     this.#instance = instance;
     const lease = this.#lease;
-    if (lease?.isAlive)
-      await this.#store.put(this.key, instance, { ...callOptions(options), lease });
+    if (lease?.isAlive) await this.#write(lease, callOptions(options));
+  }
+
+  /**
+   * Sends a heartbeat for a TTL check. A heartbeat that repeats the state writes nothing.
+   *
+   * @param options.check - the ID of the check, if the instance has several TTL checks.
+   * @param options.state - default `"passing"`.
+   * @param options.reason - an explanation that is shown with the state.
+   */
+  async beat(
+    options: CallOptions & {
+      readonly check?: string;
+      readonly state?: "passing" | "warning" | "critical";
+      readonly reason?: string;
+    } = {},
+  ): Promise<void> {
+    checkOptions("beat()", options, beatSchema);
+    const { writer, name } = this.#requireCatalog("beat()");
+    const result = { state: options.state ?? "passing", reason: options.reason ?? "" };
+    await writer.beat(name, options.check ?? null, result, callOptions(options));
+  }
+
+  /** Unlists the instance until `resume()`, for example to finish its requests before a shutdown. */
+  async drain(reason = "", options: CallOptions = {}): Promise<void> {
+    checkArgument("drain()", "reason", reason, must.string);
+    checkOptions("drain()", options, callSchema);
+    const { writer, name } = this.#requireCatalog("drain()");
+    this.#drain = writer.newDrain(reason);
+    await writer.drain(name, reason, callOptions(options));
+  }
+
+  /** Lists a drained instance again, if its checks allow it. */
+  async resume(options: CallOptions = {}): Promise<void> {
+    checkOptions("resume()", options, callSchema);
+    const { writer, name } = this.#requireCatalog("resume()");
+    this.#drain = null;
+    await writer.resume(name, callOptions(options));
   }
 
   /** Deregisters the instance. */
@@ -183,6 +272,20 @@ export class Registration {
     await this.close();
   }
 
+  async #write(lease: Lease, options: CallOptions): Promise<void> {
+    const catalog = this.#catalog;
+    if (catalog === null) await this.#store.put(this.key, this.#instance, { ...options, lease });
+    else {
+      const definition = { ...definitionOf(this.#instance, catalog), drain: this.#drain };
+      await catalog.writer.register(catalog.name, definition, { ...options, lease: lease.id });
+    }
+  }
+
+  #requireCatalog(call: string): CatalogEntry {
+    if (this.#catalog !== null) return this.#catalog;
+    throw new TypeError(`${call}: pass checks to register(), even if the list is empty`);
+  }
+
   #heal(): void {
     if (this.#isClosed) return;
     this.renew().catch((error: unknown) => {
@@ -190,4 +293,8 @@ export class Registration {
       this.#store.ports.timers.after(RENEWAL_RETRY_MS, () => this.#heal());
     });
   }
+}
+
+function definitionOf(instance: ServiceInstance, { checks, node }: CatalogEntry): Definition {
+  return parseDefinition({ ...instance, checks, node });
 }
