@@ -57,6 +57,7 @@ const layers = {
     pure: false,
     imports: [
       "base",
+      "net",
       "proto",
       "http2",
       "catalog",

@@ -1,7 +1,19 @@
 import type { ExtensionHost } from "@kvorum/server/extension";
+import { addApiFeature } from "../plain-api/feature.ts";
+import { catalogFeature } from "./api/feature.ts";
 import type { Flags } from "./flags.ts";
+import { MemberChecker } from "./member-checker.ts";
+import { createCatalogMetrics, measureView } from "./metrics.ts";
 import { sharedCatalog } from "./shared-catalog.ts";
 
 export function start(host: ExtensionHost<Flags>): void {
-  sharedCatalog(host);
+  const follower = sharedCatalog(host);
+  const metrics = createCatalogMetrics(host.metrics);
+  const checker = new MemberChecker(host, follower.view, metrics);
+  host.metrics.onScrape(() => {
+    measureView(metrics, follower.view);
+    checker.measure();
+  });
+  host.run("run health checks", () => checker.run());
+  addApiFeature(host, catalogFeature(follower));
 }

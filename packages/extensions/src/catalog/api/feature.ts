@@ -1,0 +1,14 @@
+import type { CatalogFollower } from "@kvorum/library/catalog";
+import type { ApiFeature } from "../../plain-api/feature.ts";
+import { readRoutes } from "./read-routes.ts";
+import { problems, schemas } from "./schemas.ts";
+import { writeRoutes } from "./write-routes.ts";
+
+export function catalogFeature(follower: CatalogFollower): ApiFeature {
+  return {
+    name: "catalog",
+    routes: [...readRoutes(follower), ...writeRoutes(follower.view.layout.prefix)],
+    schemas,
+    problems: Object.values(problems),
+  };
+}

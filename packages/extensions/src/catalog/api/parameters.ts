@@ -1,0 +1,18 @@
+import { isUtf8 } from "node:buffer";
+import type { Parameter } from "../../plain-api/http/parameters.ts";
+import { badRequest } from "../../plain-api/problems.ts";
+
+export function text(description: string): Parameter<string> {
+  return {
+    description,
+    expected: "UTF-8 text",
+    schema: { type: "string" },
+    parse: ([value]) => (isUtf8(value!) ? value!.toString() : undefined),
+  };
+}
+
+/** Decodes a variable of the path. @throws Problem */
+export function textOf(variable: Buffer | undefined): string {
+  if (variable === undefined || !isUtf8(variable)) throw badRequest("names must be UTF-8 text");
+  return variable.toString();
+}

@@ -1,0 +1,87 @@
+/** The part of the member's view that the caller of a request may read. */
+
+import { utf8ToBytes } from "@kvorum/base";
+import {
+  type CatalogNode,
+  type CatalogView,
+  type Datacenter,
+  type Instance,
+  importKey,
+  listingOnly,
+  nodeKey,
+} from "@kvorum/catalog";
+import type { CatalogFollower } from "@kvorum/library/catalog";
+import type { Calls } from "../../plain-api/data/calls.ts";
+import { contains, ofRequest, union } from "../../plain-api/data/ranges.ts";
+import {
+  accessOf,
+  type Consistency,
+  isStaleRead,
+  linearize,
+} from "../../plain-api/data/read-view.ts";
+import { Problem } from "../../plain-api/problems.ts";
+import { problems } from "./schemas.ts";
+
+/** How long a request waits for the view to load or to catch up. */
+const CATCH_UP_TIMEOUT_MS = 5000;
+
+export class VisibleCatalog {
+  readonly view: CatalogView;
+  readonly canRead: (key: string) => boolean;
+
+  private constructor(view: CatalogView, canRead: (key: string) => boolean) {
+    this.view = view;
+    this.canRead = canRead;
+  }
+
+  /** @throws Problem */
+  static async open(follower: CatalogFollower, calls: Calls, consistency: Consistency) {
+    const access = await accessOf(calls);
+    const isStale = isStaleRead(calls, consistency);
+    if (!isStale) await linearize(calls);
+    const timeout = new AbortController();
+    const timer = calls.host.timers.after(CATCH_UP_TIMEOUT_MS, () => timeout.abort());
+    const isCurrent = await follower.reaches(
+      isStale ? 1 : calls.host.replica.revision,
+      timeout.signal,
+    );
+    timer.cancel();
+    if (!isCurrent) throw new Problem("Unavailable", "the service catalog is still loading");
+    calls.revision = follower.revision;
+    if (access === null || access.isRoot) return new VisibleCatalog(follower.view, () => true);
+    const readable = union(access.permissions.filter(({ read }) => read).map(ofRequest));
+    return new VisibleCatalog(follower.view, (key) => {
+      const bytes = utf8ToBytes(key);
+      return readable.some((interval) => contains(interval, bytes));
+    });
+  }
+
+  /** @param name - undefined selects the local data center. @throws Problem */
+  datacenter(name: string | undefined): Datacenter {
+    const found = this.view.datacenter(name ?? this.view.layout.datacenter);
+    if (found === null)
+      throw new Problem(problems.NotFound, `the data center ${name} is not imported`);
+    if (!found.isAvailable) throw new Problem("Unavailable", `the import of ${name} has expired`);
+    return found;
+  }
+
+  datacenters(): Datacenter[] {
+    return this.view
+      .datacenters()
+      .filter((one) => one.isLocal || this.canRead(importKey(one.name)));
+  }
+
+  /** A caller that may read the listing but not the definition sees only what the listing says. */
+  instances({ services }: Datacenter, service: string): Instance[] {
+    return services.instances(service).flatMap((instance) => {
+      const { definition, listing, foreignListing } = instance.keys;
+      if (definition !== null && this.canRead(definition.key)) return [instance];
+      const key = (listing ?? foreignListing)?.key;
+      return key !== undefined && this.canRead(key) ? [listingOnly(instance)] : [];
+    });
+  }
+
+  nodes(): CatalogNode[] {
+    return this.view.nodes().filter(({ name }) => this.canRead(nodeKey(name)));
+  }
+}

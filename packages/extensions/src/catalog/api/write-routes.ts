@@ -1,0 +1,155 @@
+/** The routes that change the catalog. Every call is made as the request's caller. */
+
+import { HEALTH_STATES, type InstanceName, isCatalogError, parseDefinition } from "@kvorum/catalog";
+import { ClientError } from "@kvorum/client";
+import { CatalogWriter } from "@kvorum/library/catalog";
+import { localClient } from "../../local-client/local-client.ts";
+import type { Calls } from "../../plain-api/data/calls.ts";
+import { accessOf, linearize } from "../../plain-api/data/read-view.ts";
+import { parseJsonBody } from "../../plain-api/http/json-body.ts";
+import * as parameter from "../../plain-api/http/parameters.ts";
+import {
+  jsonReply,
+  jsonResponse,
+  type Reply,
+  type Route,
+  route,
+} from "../../plain-api/http/route.ts";
+import { badRequest, Problem, problemOfCall } from "../../plain-api/problems.ts";
+import * as schema from "../../plain-api/routes/schemas.ts";
+import { text, textOf } from "./parameters.ts";
+import { problems } from "./schemas.ts";
+
+const responses = {
+  200: jsonResponse(
+    "A revision that includes the change",
+    schema.object({ revision: schema.integer }),
+  ),
+};
+const reason = text("An explanation that is shown with the state.");
+
+function nameOf([service, id]: readonly Buffer[]): InstanceName {
+  return { service: textOf(service), id: textOf(id) };
+}
+
+function toProblem(error: unknown): unknown {
+  if (error instanceof ClientError) return problemOfCall(error.status, error.description, "write");
+  if (!isCatalogError(error)) return error;
+  const { code, message } = error;
+  return code === "Invalid" ? badRequest(message) : new Problem(problems[code], message);
+}
+
+export function writeRoutes(prefix: string): Route[] {
+  async function write(
+    calls: Calls,
+    work: (writer: CatalogWriter) => Promise<void>,
+  ): Promise<Reply> {
+    // The client library would retry an invalid token, and wait for a leader.
+    await accessOf(calls);
+    await linearize(calls);
+    const { clock, timers, ready, replica } = calls.host;
+    const openCall = (path: string) => calls.open(path);
+    const etcd = localClient({ clock, timers, ready, openCall, stopping: calls.signal });
+    try {
+      await work(new CatalogWriter(etcd, prefix));
+    } catch (error) {
+      throw toProblem(error);
+    } finally {
+      etcd.close();
+    }
+    return jsonReply(200, { revision: replica.revision });
+  }
+
+  return [
+    route({
+      id: "registerInstance",
+      method: "PUT",
+      path: "/services/{service}/{id}",
+      summary: "Register a service instance, or replace its definition",
+      query: { lease: parameter.leaseId("Deregister the instance when this lease expires.") },
+      body: schema.ref("ServiceDefinition"),
+      responses,
+      handle: ({ variables, query, body, calls }) =>
+        write(calls, (writer) =>
+          writer.register(nameOf(variables), parseDefinition(parseJsonBody(body)), {
+            lease: query.lease ?? null,
+          }),
+        ),
+    }),
+    route({
+      id: "deregisterInstance",
+      method: "DELETE",
+      path: "/services/{service}/{id}",
+      summary: "Deregister a service instance",
+      query: {},
+      responses,
+      handle: ({ variables, calls }) =>
+        write(calls, async (writer) => {
+          const name = nameOf(variables);
+          if (!(await writer.deregister(name)))
+            throw new Problem(problems.NotFound, `${name.service}/${name.id} is not registered`);
+        }),
+    }),
+    route({
+      id: "drainInstance",
+      method: "PUT",
+      path: "/services/{service}/{id}/drain",
+      summary: "Unlist an instance until it is resumed",
+      query: { reason },
+      responses,
+      handle: ({ variables, query, calls }) =>
+        write(calls, (writer) => writer.drain(nameOf(variables), query.reason ?? "")),
+    }),
+    route({
+      id: "resumeInstance",
+      method: "DELETE",
+      path: "/services/{service}/{id}/drain",
+      summary: "Resume a drained instance",
+      query: {},
+      responses,
+      handle: ({ variables, calls }) => write(calls, (writer) => writer.resume(nameOf(variables))),
+    }),
+    route({
+      id: "sendHeartbeat",
+      method: "POST",
+      path: "/services/{service}/{id}/beat",
+      summary: "Send a heartbeat for a TTL check",
+      query: {
+        check: text("The ID of the check. Required if the instance has several TTL checks."),
+        state: parameter.choice("The default is passing.", ...HEALTH_STATES),
+        reason,
+      },
+      responses,
+      handle: ({ variables, query, calls }) =>
+        write(calls, (writer) =>
+          writer.beat(nameOf(variables), query.check ?? null, {
+            state: query.state ?? "passing",
+            reason: query.reason ?? "",
+          }),
+        ),
+    }),
+    route({
+      id: "drainNode",
+      method: "PUT",
+      path: "/nodes/{node}/drain",
+      summary: "Unlist the instances of a node until it is resumed",
+      query: { reason },
+      responses,
+      handle: ({ target, query, calls }) =>
+        write(calls, (writer) => writer.drainNode(textOf(target), query.reason ?? "")),
+    }),
+    route({
+      id: "resumeNode",
+      method: "DELETE",
+      path: "/nodes/{node}/drain",
+      summary: "Resume a drained node",
+      query: {},
+      responses,
+      handle: ({ target, calls }) =>
+        write(calls, async (writer) => {
+          if (!(await writer.resumeNode(textOf(target))))
+            throw new Problem(problems.NotFound, `the node ${textOf(target)} is not drained`);
+        }),
+    }),
+  ];
+}

@@ -1,0 +1,239 @@
+/** Runs this member's share of the health checks. */
+
+import { randomInt } from "node:crypto";
+import { setMaxListeners } from "node:events";
+import {
+  assignedChecker,
+  type CatalogView,
+  Checker,
+  type CheckerRecord,
+  type CheckResult,
+  checkerKey,
+  type HealthWrite,
+  isNetworkCheck,
+  type ProbedCheck,
+} from "@kvorum/catalog";
+import { pause } from "@kvorum/client";
+import type { Etcd, Lease } from "@kvorum/library";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { localClient } from "../local-client/local-client.ts";
+import type { Flags } from "./flags.ts";
+import type { CatalogMetrics } from "./metrics.ts";
+import { AllowList } from "./probing/allow-list.ts";
+import { writeHealth } from "./probing/health-writer.ts";
+import { probeNetwork } from "./probing/network-probe.ts";
+
+/** How long the instances of a crashed member go unchecked, apart from any election. */
+const CHECKER_TTL_SECONDS = 5;
+const RESIGNATION_MS = 60_000;
+/** A quorum round trip that takes longer is treated as a partition. */
+const QUORUM_TIMEOUT_MS = 1000;
+/** Bounds the handover at shutdown. Without it, the lease expires. */
+const RELEASE_TIMEOUT_MS = 500;
+const LEADER_POLL_MS = 250;
+/** Failed writes are retried every second, but logged only this often. */
+const WARNING_INTERVAL_MS = 30_000;
+
+/** One period as a checker, which lasts as long as its lease. */
+interface Term {
+  readonly etcd: Etcd;
+  readonly lease: Lease;
+  /** Aborted when the term is over. */
+  readonly end: AbortController;
+}
+
+export class MemberChecker {
+  readonly #host: ExtensionHost<Flags>;
+  readonly #view: CatalogView;
+  readonly #metrics: CatalogMetrics;
+  readonly #allowList: AllowList;
+  #checker: Checker | null = null;
+  #hasResigned = false;
+  #warnedMs = Number.NEGATIVE_INFINITY;
+  #memberPorts = { atMs: Number.NEGATIVE_INFINITY, ports: new Set<number>() };
+
+  constructor(host: ExtensionHost<Flags>, view: CatalogView, metrics: CatalogMetrics) {
+    this.#host = host;
+    this.#view = view;
+    this.#metrics = metrics;
+    this.#allowList = new AllowList(host.flags["health-check-allow"]);
+  }
+
+  measure(): void {
+    this.#metrics.assigned.set(this.#checker?.instanceCount ?? 0);
+    this.#metrics.waitingProbes.set(this.#checker?.waitingProbeCount ?? 0);
+  }
+
+  async run(): Promise<void> {
+    const { clock, timers, ready, openCall, replica, stopping } = this.#host;
+    // This client outlives `stopping`, so that it can revoke the lease.
+    const open = new AbortController().signal;
+    const etcd = localClient({ clock, timers, ready, openCall, stopping: open }, "system");
+    try {
+      while (!stopping.aborted) {
+        this.#hasResigned = false;
+        const { leaderId, isLearner } = replica.status();
+        if (leaderId !== 0n && !isLearner) await this.#serveTerm(etcd);
+        await pause(this.#hasResigned ? RESIGNATION_MS : LEADER_POLL_MS, stopping, timers);
+      }
+    } finally {
+      etcd.close();
+    }
+  }
+
+  get #id(): string {
+    return this.#host.replica.id.toString(16);
+  }
+
+  async #serveTerm(etcd: Etcd): Promise<void> {
+    const { config, flags, log, stopping } = this.#host;
+    const call = { signal: stopping, timeoutMs: CHECKER_TTL_SECONDS * 1000 };
+    const lease = await etcd.lease(CHECKER_TTL_SECONDS, call);
+    const end = new AbortController();
+    setMaxListeners(0, end.signal);
+    const ended = new Promise((resolve) => end.signal.addEventListener("abort", resolve));
+    for (const signal of [stopping, lease.signal]) {
+      signal.addEventListener("abort", () => end.abort(), { signal: end.signal });
+      if (signal.aborted) end.abort();
+    }
+    try {
+      const canProbe = flags["health-check-allow"].length > 0;
+      const record: CheckerRecord = { name: config.name, canProbe, ...this.#view.layout };
+      const key = checkerKey(this.#id);
+      const { revision } = await etcd.put(key, JSON.stringify(record), { ...call, lease });
+      this.#checkUntilEnd({ etcd, lease, end }, revision);
+      await ended;
+      if (!stopping.aborted && !this.#hasResigned)
+        log.warn("health checker lost its registration; other members take over until it is back");
+    } finally {
+      end.abort();
+      await lease.release({ timeoutMs: RELEASE_TIMEOUT_MS }).catch((error: Error) => {
+        log.debug("health checker lease was not revoked and will expire", { error: error.message });
+      });
+    }
+  }
+
+  #checkUntilEnd(term: Term, revision: number): void {
+    const { clock, timers } = this.#host;
+    const { lease, end } = term;
+    if (end.signal.aborted) return;
+    const view = this.#view;
+    const id = this.#id;
+    const isRegistered = (): boolean => view.checkers.get(id)?.lease === lease.id;
+    const checker = new Checker({
+      view,
+      clock,
+      timers,
+      random: { below: (bound) => randomInt(bound) },
+      owns: (instance) => isRegistered() && assignedChecker(instance, view.checkers) === id,
+      probe: (_, check) => this.#probe(check, end.signal),
+      isConnected: () => this.#isConnected(),
+      write: (write) => this.#write(term, write),
+      resign: () => this.#resign(term),
+    });
+    this.#checker = checker;
+    // If a client deletes or overwrites the key, a new term writes it again.
+    let wasRegistered = view.revisionOfKey(checkerKey(id)) >= revision;
+    const unsubscribe = view.subscribe(() => {
+      wasRegistered ||= view.revisionOfKey(checkerKey(id)) >= revision;
+      if (wasRegistered && !isRegistered()) end.abort();
+    });
+    end.signal.addEventListener("abort", () => {
+      unsubscribe();
+      checker.stop();
+    });
+  }
+
+  async #probe(check: ProbedCheck, signal: AbortSignal): Promise<CheckResult> {
+    if (!isNetworkCheck(check))
+      return { state: "critical", reason: "only an agent runs this check" };
+    const { timers, lookup } = this.#host;
+    const denial = (ip: string, port: number) => this.#allowList.denial(ip, port, this.#ports());
+    const result = await probeNetwork(check, { timers, lookup, denial, signal });
+    if (!signal.aborted) this.#metrics.probes.child(check.type, result.state).increment();
+    return result;
+  }
+
+  /** The ports that this member listens on and that any member advertises, cached for a second. */
+  #ports(): ReadonlySet<number> {
+    const { clock, config, replica } = this.#host;
+    const atMs = clock.monotonicMs();
+    if (atMs - this.#memberPorts.atMs > 1000) {
+      const { listenClientUrls, listenClientHttpUrls, listenPeerUrls, listenMetricsUrls } = config;
+      const urls = [
+        ...[listenClientUrls, listenClientHttpUrls, listenPeerUrls, listenMetricsUrls]
+          .flat()
+          .map(({ text }) => text),
+        ...replica.members().flatMap(({ clientURLs, peerURLs }) => [...clientURLs, ...peerURLs]),
+      ];
+      const ports = new Set(urls.map((url) => Number(/:(\d+)\/?$/.exec(url)?.[1])));
+      this.#memberPorts = { atMs, ports };
+    }
+    return this.#memberPorts.ports;
+  }
+
+  #isConnected(): Promise<boolean> {
+    const { replica, timers } = this.#host;
+    if (replica.status().leaderId === 0n) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const timer = timers.after(QUORUM_TIMEOUT_MS, () => resolve(false));
+      void replica.readIndex().then((error) => {
+        timer.cancel();
+        resolve(error === null);
+      });
+    });
+  }
+
+  async #write({ etcd, lease, end }: Term, write: HealthWrite): Promise<void> {
+    const isLive = { key: checkerKey(this.#id), lease };
+    try {
+      const isCommitted = await writeHealth(etcd, this.#view.layout.prefix, isLive, write);
+      this.#metrics.writes.child(isCommitted ? "committed" : "conflict").increment();
+      if (isCommitted) this.#logWrite(write);
+    } catch (error) {
+      // The instance's lease expired, which also deleted the instance.
+      const isGone = (error as { code?: unknown }).code === "LeaseNotFound";
+      this.#metrics.writes.child(isGone ? "conflict" : "failed").increment();
+      if (!isGone && !end.signal.aborted) this.#warn("failed to write a health change", error);
+    }
+  }
+
+  #logWrite({ service, id, listing, isExpired, reasons }: HealthWrite): void {
+    const { log } = this.#host;
+    const fields = { service, instance: id, reason: reasons.join("; ") };
+    if (isExpired) log.info("deregistered a service instance that stayed critical", fields);
+    else if (listing === null) log.info("unlisted a service instance", fields);
+    else if (listing !== undefined) log.info("listed a service instance", fields);
+  }
+
+  #warn(message: string, error: unknown): void {
+    const nowMs = this.#host.clock.monotonicMs();
+    if (nowMs - this.#warnedMs < WARNING_INTERVAL_MS) return;
+    this.#warnedMs = nowMs;
+    this.#host.log.warn(message, { error: (error as Error).message });
+  }
+
+  /** The condition on a successor's key ensures that one checker remains if all resign concurrently. */
+  async #resign({ etcd, end }: Term): Promise<boolean> {
+    for (const [id, { key, revision, value }] of [...this.#view.checkers]) {
+      if (id === this.#id || !value.canProbe) continue;
+      // Set first, because the view may show the deletion, and end the term, before the response arrives.
+      this.#hasResigned = true;
+      try {
+        const handOver = { if: [{ key, revision }], do: [{ delete: checkerKey(this.#id) }] };
+        this.#hasResigned = (await etcd.transaction(handOver)).succeeded;
+      } catch (error) {
+        // A member that cannot write this must not unlist anything either.
+        if (!end.signal.aborted) this.#warn("failed to hand over the health checks", error);
+      }
+      if (!this.#hasResigned) continue;
+      this.#metrics.resignations.increment();
+      this.#host.log.warn(
+        "most health checks failed together; other members take over for a minute",
+      );
+      end.abort();
+      return true;
+    }
+    return false;
+  }
+}

@@ -1,0 +1,227 @@
+/** HTTP, TCP and gRPC probes. Each opens a new connection to an address that it has tested itself. */
+
+import { request } from "node:http";
+import { connect, isIP, type LookupFunction, type Socket } from "node:net";
+import { GrpcStatus, KVORUM_VERSION, setSuspendAwareTimeout, type Timers } from "@kvorum/base";
+import {
+  type CheckResult,
+  checkAddress,
+  formatAddress,
+  type GrpcCheck,
+  type HostPort,
+  type HttpCheck,
+  type NetworkCheck,
+} from "@kvorum/catalog";
+import { GrpcChannel, GrpcError } from "@kvorum/http2";
+import { canonicalIp, connectTls, type TlsSettings } from "@kvorum/net";
+
+export interface ProbeEnvironment {
+  readonly timers: Timers;
+  readonly lookup: LookupFunction;
+  /** Returns why the address is forbidden, or null. */
+  denial(ip: string, port: number): string | null;
+  /** Cancels all probes. */
+  readonly signal: AbortSignal;
+}
+
+const USER_AGENT = `kvorum-health-check/${KVORUM_VERSION}`;
+/** A response body is read and discarded up to these limits, so that the target sees no reset. */
+const MAX_BODY_BYTES = 64 * 1024;
+const MAX_BODY_WAIT_MS = 100;
+
+const SYSTEM_ERRORS: Readonly<Record<string, string>> = {
+  ECONNREFUSED: "connection refused",
+  ECONNRESET: "connection reset",
+  EHOSTUNREACH: "host is unreachable",
+  ENETUNREACH: "network is unreachable",
+};
+/** The address was not reached, so the next address of the name is tried. */
+const UNREACHED = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ENETUNREACH", "EADDRNOTAVAIL"]);
+
+/** One connection attempt. `signal` is aborted when the probe finishes, which closes the socket. */
+interface Attempt {
+  readonly target: HostPort;
+  readonly ip: string;
+  readonly signal: AbortSignal;
+  readonly timers: Timers;
+}
+
+/** Never rejects. Time during which this process is suspended does not count toward the timeout. */
+export function probeNetwork(
+  check: NetworkCheck,
+  environment: ProbeEnvironment,
+): Promise<CheckResult> {
+  const subject =
+    check.type === "http" ? `${check.method} ${withoutQuery(check.url)}` : check.address;
+  return new Promise((resolve) => {
+    const finished = new AbortController();
+    const finish = ({ state, reason }: CheckResult): void => {
+      timer.cancel();
+      environment.signal.removeEventListener("abort", cancel);
+      finished.abort(null);
+      resolve({ state, reason: `${subject}: ${reason}` });
+    };
+    const fail = (reason: string): void => finish({ state: "critical", reason });
+    const cancel = (): void => fail("canceled");
+    const timer = setSuspendAwareTimeout(environment.timers, check.timeoutMs, () =>
+      fail(`timed out after ${check.timeoutMs} ms`),
+    );
+    environment.signal.addEventListener("abort", cancel);
+    tryAddresses(check, environment, finished.signal).then(finish, (error: Error) =>
+      fail(SYSTEM_ERRORS[codeOf(error)] ?? rootCause(error).message),
+    );
+  });
+}
+
+/** Reasons are shown to every reader of the service, and a query may hold a token. */
+function withoutQuery(url: string): string {
+  return url.replace(/[?#].*/s, "");
+}
+
+async function tryAddresses(
+  check: NetworkCheck,
+  { lookup, denial, timers }: ProbeEnvironment,
+  signal: AbortSignal,
+): Promise<CheckResult> {
+  const target =
+    check.type === "http" ? urlTarget(check.url) : checkAddress("address", check.address);
+  const ips = await resolveHost(target.host, lookup);
+  const allowed = ips.filter((ip) => denial(ip, target.port) === null);
+  let failure = new Error(denial(ips[0]!, target.port) ?? "canceled");
+  for (const ip of allowed) {
+    if (signal.aborted) break;
+    const attempt = { target, ip, signal, timers };
+    try {
+      if (check.type === "http") return await probeHttp(check, attempt);
+      if (check.type === "grpc") return await probeGrpc(check, attempt);
+      await dial(attempt, null);
+      return { state: "passing", reason: "connected" };
+    } catch (error) {
+      if (!UNREACHED.has(codeOf(error as Error))) throw error;
+      failure = error as Error;
+    }
+  }
+  throw failure;
+}
+
+function urlTarget(url: string): HostPort {
+  const { hostname, port, protocol } = new URL(url);
+  return {
+    host: hostname.replace(/^\[(.*)\]$/, "$1"),
+    port: Number(port || (protocol === "https:" ? 443 : 80)),
+  };
+}
+
+/** The result is canonical, so the address that is tested is the one that is dialed. */
+function resolveHost(host: string, lookup: LookupFunction): Promise<string[]> {
+  if (isIP(host) !== 0) return Promise.resolve([canonicalIp(host)!]);
+  return new Promise((resolve, reject) => {
+    lookup(host, { all: true }, (error, found) => {
+      const ips = Array.isArray(found)
+        ? found.flatMap((one) => canonicalIp(one.address) ?? [])
+        : [];
+      if (ips.length > 0) resolve(ips);
+      else reject(error ?? new Error(`${host} has no address`));
+    });
+  });
+}
+
+function rootCause(error: Error): Error {
+  return error.cause instanceof Error ? rootCause(error.cause) : error;
+}
+
+function codeOf(error: Error): string {
+  return (rootCause(error) as NodeJS.ErrnoException).code ?? "";
+}
+
+/** connectTls() caches its context by the identity of the settings. */
+const tlsSettings = new WeakMap<NetworkCheck, TlsSettings>();
+
+/** Probes never present a client certificate: the member's would give a definition the member's identity. */
+function tlsOf(check: HttpCheck | GrpcCheck, { host }: HostPort): TlsSettings {
+  const settings = tlsSettings.get(check) ?? {
+    serverName: check.tlsServerName || host,
+    isServerVerified: !check.tlsSkipVerify,
+  };
+  tlsSettings.set(check, settings);
+  return settings;
+}
+
+function dial({ ip, target, signal }: Attempt, tls: TlsSettings | null): Promise<Socket> {
+  return new Promise((resolve, reject) => {
+    const address = { host: ip, port: target.port };
+    const onConnected = (): void => resolve(socket);
+    const socket =
+      tls === null ? connect(address, onConnected) : connectTls(address, tls, onConnected);
+    socket.on("error", reject);
+    signal.addEventListener("abort", () => socket.destroy());
+  });
+}
+
+/** Redirects are not followed, because the allow list has not approved their targets. */
+async function probeHttp(check: HttpCheck, attempt: Attempt): Promise<CheckResult> {
+  const { protocol, host, pathname, search } = new URL(check.url);
+  const socket = await dial(attempt, protocol === "https:" ? tlsOf(check, attempt.target) : null);
+  return await new Promise((resolve, reject) => {
+    const outgoing = request({
+      createConnection: () => socket,
+      method: check.method,
+      path: pathname + search,
+      headers: { Host: host, "User-Agent": USER_AGENT, Accept: "*/*", ...check.headers },
+    });
+    outgoing.on("error", reject);
+    outgoing.on("response", (response) => {
+      const status = response.statusCode ?? 0;
+      const state =
+        status >= 200 && status < 300 ? "passing" : status === 429 ? "warning" : "critical";
+      const hint = status >= 300 && status < 400 ? " (redirects are not followed)" : "";
+      const finish = (): void => {
+        timer.cancel();
+        resolve({ state, reason: `status ${status}${hint}` });
+      };
+      const timer = attempt.timers.after(MAX_BODY_WAIT_MS, finish);
+      outgoing.off("error", reject).on("error", finish);
+      response.on("data", () => {
+        if (socket.bytesRead > MAX_BODY_BYTES) finish();
+      });
+      response.on("error", finish).on("close", finish);
+    });
+    outgoing.end();
+  });
+}
+
+const SERVING_STATUSES = ["UNKNOWN", "SERVING", "NOT_SERVING", "SERVICE_UNKNOWN"];
+
+async function probeGrpc(check: GrpcCheck, { ip, target, signal }: Attempt): Promise<CheckResult> {
+  const channel = await GrpcChannel.connect({
+    host: ip,
+    port: target.port,
+    authority: formatAddress(target),
+    userAgent: USER_AGENT,
+    connectTimeoutMs: 0,
+    limits: { maxReceiveMessageBytes: 1024, maxHeaderListBytes: 16 * 1024 },
+    signal,
+    ...(check.tls ? { tls: tlsOf(check, target) } : {}),
+  });
+  try {
+    const path = "/grpc.health.v1.Health/Check";
+    const response = await channel.unary(path, healthRequest(check.service), { signal });
+    // HealthCheckResponse has one field: 1, an enum.
+    const status = SERVING_STATUSES[response[0] === 0x08 ? response[1]! : 0] ?? "UNKNOWN";
+    return { state: status === "SERVING" ? "passing" : "critical", reason: status };
+  } catch (error) {
+    if (!(error instanceof GrpcError)) throw error;
+    // The status message is the target's text, which is not kept.
+    const name = Object.entries(GrpcStatus).find(([, code]) => code === error.status)?.[0];
+    return { state: "critical", reason: `the health call failed with ${name ?? error.status}` };
+  } finally {
+    void channel.close();
+  }
+}
+
+/** HealthCheckRequest has one field: 1, a string. Its length is below 2^14. */
+function healthRequest(service: string): Uint8Array {
+  const name = Buffer.from(service);
+  const length = name.length < 128 ? [name.length] : [(name.length & 127) | 128, name.length >> 7];
+  return Buffer.concat([Buffer.from([0x0a, ...length]), name]);
+}
