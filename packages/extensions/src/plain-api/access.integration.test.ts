@@ -177,3 +177,13 @@ test("the OpenAPI document is valid and has every route", async (t) => {
   assert.deepEqual(await new Validator().validate(json), { valid: true });
   for (const { id } of builtInRoutes) assert.ok(text.includes(`"operationId":"${id}"`), id);
 });
+
+test("requests that the server rejects before routing also get a problem document", async (t) => {
+  const { api } = await startWithApi(t, { flags: ["--host-whitelist=127.0.0.1"] });
+  const malformed = await api.send("GET /keys/100%");
+  assert.deepEqual([malformed.status, malformed.json.code], [400, "BadRequest"]);
+  assert.match(malformed.json.detail, /%25/);
+  const foreign = await api.send("GET /me", { headers: { host: "localhost" } });
+  assert.deepEqual([foreign.status, foreign.json.code], [421, "UnknownHost"]);
+  assert.match(foreign.json.detail, /--host-whitelist/);
+});
