@@ -66,6 +66,7 @@ const layers = {
       "member",
       "recipes",
       "server",
+      "store",
       "telemetry",
     ],
   },

@@ -1,6 +1,7 @@
 /** The extensions that ship with Kvorum, in the order in which they start. */
 
 import type { Extension } from "@kvorum/server/extension";
+import { audit } from "./audit/extension.ts";
 import { catalog } from "./catalog/extension.ts";
 import { webConsole } from "./console/extension.ts";
 import { example } from "./example/extension.ts";
@@ -11,6 +12,7 @@ import { tracing } from "./tracing/extension.ts";
 // biome-ignore format: one line per extension
 export const extensions: readonly Extension[] = [
   tracing,
+  audit,
   pprof,
   plainApi,
   catalog,

@@ -54,6 +54,8 @@ export interface ProblemType {
 
 export interface ProblemOptions {
   readonly outcome?: Outcome;
+  /** A call to the member failed, so the interceptors have already seen the error. */
+  readonly isFromCall?: boolean;
   /** Additional members of the document. */
   readonly members?: { readonly [name: string]: unknown };
   readonly headers?: { readonly [name: string]: string };
@@ -129,9 +131,10 @@ const codesByText = new Map(
 /** Converts the status of a failed gRPC call. A read never has an effect, whatever its error. */
 export function problemOfCall(status: number, message: string, kind: "read" | "write"): Problem {
   const code = codesByText.get(message);
-  if (code === undefined) return new Problem(fallbackCodes[status] ?? "Unavailable", message);
+  if (code === undefined)
+    return new Problem(fallbackCodes[status] ?? "Unavailable", message, { isFromCall: true });
   const outcome = kind === "read" ? "did not happen" : errorTable[code].outcome;
-  return new Problem(code, message, { outcome });
+  return new Problem(code, message, { outcome, isFromCall: true });
 }
 
 /** For errors that are not in the table, such as a rejection by an interceptor. */

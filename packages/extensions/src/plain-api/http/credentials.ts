@@ -7,7 +7,9 @@ import { Problem } from "../problems.ts";
 /** A token is only passed on here; the services verify it with each call. @throws Problem */
 export async function identify(host: ExtensionHost, exchange: HttpExchange): Promise<Caller> {
   const { address, metadata } = originOf(exchange);
-  if (!host.replica.isAuthEnabled) return { address, metadata };
+  // While auth is off, the identity only names the sender in the audit log.
+  if (!host.replica.isAuthEnabled)
+    return { address, metadata, identity: certificateIdentity(host, exchange) };
   const header = exchange.header("authorization");
   if (header === undefined) {
     const identity = certificateIdentity(host, exchange);
@@ -43,7 +45,7 @@ export function originOf(exchange: HttpExchange) {
 /** Returns the user that a verified client certificate names, if any. */
 export function certificateIdentity(host: ExtensionHost, exchange: HttpExchange) {
   const user = host.config.clientTls.clientCertAuth ? exchange.tlsCommonName : null;
-  return user === null ? undefined : { user };
+  return user === null ? undefined : { user, auth: "certificate" as const };
 }
 
 /** @param pair - `user:password`. A correct pair is cached. @throws Problem */

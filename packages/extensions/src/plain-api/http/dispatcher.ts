@@ -1,12 +1,13 @@
 /** Takes a request through the browser checks, routing, authentication and its route's handler. */
 
 import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server/extension";
-import { Calls } from "../data/calls.ts";
+import { type Caller, Calls } from "../data/calls.ts";
 import { requireRoot, withHorizon } from "../data/read-view.ts";
 import { API_PREFIX, JSON_BODY_FACTOR } from "../limits.ts";
 import { Problem } from "../problems.ts";
 import { BrowserGuard, setSafetyHeaders } from "./browser-guard.ts";
 import { identify } from "./credentials.ts";
+import { auditProblem } from "./denials.ts";
 import { beginEventStream, endWithProblem } from "./event-stream.ts";
 import { OutputBudget, ResponseOutput } from "./output.ts";
 import { malformedEscape } from "./parameters.ts";
@@ -20,6 +21,11 @@ const PATH = RegExp(`^(?:\\w+://[^/]*)?${API_PREFIX}([^?#]*)`);
 export interface DispatcherOptions {
   readonly isReadOnly: boolean;
   readonly maxUnsentBytes: number;
+}
+
+/** The caller is null until the request is authenticated. */
+interface Sender {
+  caller: Caller | null;
 }
 
 export class Dispatcher {
@@ -48,6 +54,7 @@ export class Dispatcher {
     const output = new ResponseOutput(exchange, this.#budget);
     const path = PATH.exec(exchange.target)?.[1] ?? "";
     let match: Match | null = null;
+    const sender: Sender = { caller: null };
     try {
       this.#guard.check(exchange);
       if (exchange.method === "OPTIONS") {
@@ -56,14 +63,20 @@ export class Dispatcher {
         return;
       }
       match = this.#router.match(exchange.method, path, query);
-      await this.#serve(exchange, output, match);
+      await this.#serve(exchange, output, match, sender);
     } catch (error) {
       if (!(error instanceof Problem)) throw error;
+      await auditProblem(this.#host, exchange, error, sender.caller);
       this.#fail(exchange, output, error, match?.route.isEventStream === true);
     }
   }
 
-  async #serve(exchange: HttpExchange, output: ResponseOutput, { route, variables, query }: Match) {
+  async #serve(
+    exchange: HttpExchange,
+    output: ResponseOutput,
+    { route, variables, query }: Match,
+    sender: Sender,
+  ) {
     const host = this.#host;
     const isReadOnly = this.#isReadOnly;
     if (isReadOnly && !(route.isAllowedReadOnly ?? route.method === "GET"))
@@ -74,6 +87,7 @@ export class Dispatcher {
     const caller = route.isPublic
       ? { address: exchange.remoteAddress }
       : await identify(host, exchange);
+    sender.caller = caller;
     const calls = new Calls(host, caller);
     exchange.onGone(() => calls.cancel(new Problem("Canceled")));
     if (isLongLived) {

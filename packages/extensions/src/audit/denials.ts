@@ -1,0 +1,21 @@
+/** Lets other extensions log the HTTP requests that they deny without calling the member. */
+
+import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server/extension";
+
+export interface Denial {
+  /** The name of the extension. */
+  readonly api: string;
+  readonly exchange: HttpExchange;
+  readonly httpStatus: number;
+  /** The sender, if it was authenticated. */
+  readonly principal?: Principal | undefined;
+}
+
+export type DenialListener = (denial: Denial) => void;
+
+export const DENIALS_TOPIC = "audit/denials";
+
+/** Has no effect if the audit log is off. A denial by a call to the member is already logged. */
+export function reportDenial(host: Pick<ExtensionHost, "provided">, denial: Denial): void {
+  for (const listener of host.provided(DENIALS_TOPIC) as DenialListener[]) listener(denial);
+}

@@ -1,0 +1,121 @@
+/** Searches the log files from the newest record to the oldest. Compressed files are not searched. */
+
+import { type FileHandle, open } from "node:fs/promises";
+import { bytesToLatin1 } from "@kvorum/base";
+import type { ByteText } from "@kvorum/store";
+import { SEARCH_BYTES } from "../limits.ts";
+
+const READ_BYTES = 64 * 1024;
+const NEWLINE = 0x0a;
+
+export interface Filter {
+  readonly user?: string | undefined;
+  readonly verb?: string | undefined;
+  /** Matches a record whose keys or ranges include a key with this prefix. */
+  readonly prefix?: ByteText | undefined;
+  readonly isFailed?: boolean | undefined;
+}
+
+/** A position that stays valid when its file is rotated. */
+export interface Cursor {
+  readonly inode: string;
+  readonly offset: number;
+}
+
+interface Fields {
+  readonly [name: string]: unknown;
+}
+
+/**
+ * Returns up to `limit` records, and the position at which the search continues.
+ * @param paths - newest first
+ */
+export async function search(
+  paths: readonly string[],
+  options: { filter: Filter; limit: number; cursor: Cursor | null },
+): Promise<{ records: Fields[]; next: Cursor | null }> {
+  const records: Fields[] = [];
+  let { cursor } = options;
+  let budget = SEARCH_BYTES;
+  for (const path of paths) {
+    const file = await open(path).catch((error: NodeJS.ErrnoException) => {
+      if (error.code === "ENOENT") return null;
+      throw error;
+    });
+    if (file === null) continue;
+    try {
+      const stats = await file.stat({ bigint: true });
+      const inode = String(stats.ino);
+      if (cursor !== null && cursor.inode !== inode) continue;
+      let offset = Math.min(Number(stats.size), cursor?.offset ?? Number.POSITIVE_INFINITY);
+      cursor = null;
+      for await (const { line, start } of linesBefore(file, offset)) {
+        if (records.length === options.limit || budget <= 0) {
+          return { records, next: { inode, offset } };
+        }
+        offset = start;
+        budget -= line.length + 1;
+        const record = parse(line);
+        if (record !== null && matches(record, options.filter)) records.push(record);
+      }
+    } finally {
+      await file.close();
+    }
+  }
+  return { records, next: null };
+}
+
+async function* linesBefore(file: FileHandle, end: number) {
+  /** The chunks after `position` that belong to a line whose start has not been read yet. */
+  let tail: Buffer[] = [];
+  for (let position = end; position > 0; ) {
+    const length = Math.min(READ_BYTES, position);
+    position -= length;
+    const { buffer } = await file.read(Buffer.alloc(length), 0, length, position);
+    for (let lineEnd = length; ; ) {
+      const newline = lineEnd === 0 ? -1 : buffer.lastIndexOf(NEWLINE, lineEnd - 1);
+      tail.unshift(buffer.subarray(newline + 1, lineEnd));
+      if (newline < 0 && position > 0) break;
+      const line = Buffer.concat(tail);
+      tail = [];
+      if (line.length > 0) yield { line, start: position + newline + 1 };
+      if (newline < 0) break;
+      lineEnd = newline;
+    }
+  }
+}
+
+/** Returns null for the partial record that a crash or a write in progress leaves. */
+function parse(line: Buffer): Fields | null {
+  try {
+    const record: unknown = JSON.parse(line.toString());
+    return typeof record === "object" ? (record as Fields | null) : null;
+  } catch {
+    return null;
+  }
+}
+
+function matches(record: Fields, { user, verb, prefix, isFailed }: Filter): boolean {
+  if (user !== undefined && record["user"] !== user && record["claimed_user"] !== user)
+    return false;
+  if (verb !== undefined && record["verb"] !== verb) return false;
+  if (isFailed !== undefined && isFailed !== ((record["code"] ?? "OK") !== "OK")) return false;
+  return prefix === undefined || touches(record, prefix);
+}
+
+function touches(record: Fields, prefix: ByteText): boolean {
+  const key = bytesOf(record, "key");
+  if (key === null) {
+    const operations = [record["ops"] ?? [], record["failure_ops"] ?? []].flat() as Fields[];
+    return operations.some((operation) => touches(operation, prefix));
+  }
+  const end = bytesOf(record, "range_end") ?? "";
+  return key.startsWith(prefix) || (key < prefix && (end === "\0" || end > prefix));
+}
+
+function bytesOf(record: Fields, name: string): ByteText | null {
+  const text = record[name];
+  if (typeof text === "string") return bytesToLatin1(Buffer.from(text));
+  const base64 = record[`${name}_base64`];
+  return typeof base64 === "string" ? bytesToLatin1(Buffer.from(base64, "base64")) : null;
+}

@@ -1,0 +1,77 @@
+/** `GET /api/v1/audit`: searches this member's log, for the console. */
+
+import { bytesToLatin1, bytesToUtf8 } from "@kvorum/base";
+import type { RotatingFile } from "@kvorum/telemetry";
+import type { ApiFeature } from "../plain-api/feature.ts";
+import { boolean, bytes, choice, integer, type Parameter } from "../plain-api/http/parameters.ts";
+import { jsonReply, jsonResponse, route } from "../plain-api/http/route.ts";
+import { VERBS } from "./event.ts";
+import { type Cursor, search } from "./output/search.ts";
+
+const DEFAULT_LIMIT = 100;
+const CURSOR = /^([0-9]{1,20})-([0-9]{1,15})$/;
+
+const cursor: Parameter<Cursor> = {
+  description: "The `next` of the previous response.",
+  expected: "the `next` of a response",
+  schema: { type: "string", pattern: CURSOR.source },
+  parse([value]) {
+    const [, inode, offset] = CURSOR.exec(value!.toString("latin1")) ?? [];
+    return inode === undefined ? undefined : { inode, offset: Number(offset) };
+  },
+};
+
+export function auditFeature(log: {
+  path: string;
+  file: RotatingFile;
+  member: string;
+}): ApiFeature {
+  const searchRoute = route({
+    id: "searchAuditLog",
+    method: "GET",
+    path: "/audit",
+    summary: "Search this member's audit log, newest records first",
+    needsRoot: true,
+    query: {
+      user: bytes("Only the records of this user, including failed logins."),
+      verb: choice("Only the records with this verb.", ...VERBS),
+      prefix: bytes("Only the records whose keys or ranges include a key with this prefix."),
+      failed: boolean("Only the requests that failed, or only those that succeeded."),
+      limit: integer(`The maximum number of records. Default ${DEFAULT_LIMIT}.`, 1, 1000),
+      cursor,
+    },
+    responses: {
+      200: jsonResponse("The records. A page may be short, or empty, and still have a `next`.", {
+        type: "object",
+        required: ["member", "records", "next"],
+        properties: {
+          member: { type: "string" },
+          records: { type: "array", items: { type: "object" } },
+          next: { type: ["string", "null"] },
+        },
+      }),
+    },
+    async handle({ query }) {
+      const backups = (await log.file.backups()).map(({ filePath }) => filePath);
+      const paths = [log.path, ...backups.filter((path) => !path.endsWith(".gz"))];
+      const filter = {
+        user: query.user && bytesToUtf8(query.user),
+        verb: query.verb,
+        prefix: query.prefix && bytesToLatin1(query.prefix),
+        isFailed: query.failed,
+      };
+      const limit = query.limit ?? DEFAULT_LIMIT;
+      const { records, next } = await search(paths, {
+        filter,
+        limit,
+        cursor: query.cursor ?? null,
+      });
+      return jsonReply(200, {
+        member: log.member,
+        records,
+        next: next && `${next.inode}-${next.offset}`,
+      });
+    },
+  });
+  return { name: "audit", routes: [searchRoute] };
+}

@@ -1,0 +1,25 @@
+/** What the events of all client requests have in common. */
+
+import type { InterceptedRequest } from "@kvorum/server/extension";
+import { AuditEvent, type Verb } from "../event.ts";
+
+export const UNAVAILABLE_MESSAGE = "etcdserver: the audit log cannot be written";
+
+export function clientEvent(
+  request: InterceptedRequest,
+  method: string,
+  verb: Verb,
+  isRoutine?: boolean,
+): AuditEvent {
+  const event = new AuditEvent(request.api, method, verb, isRoutine);
+  event.principal = request.principal();
+  event.remote = request.peer.address;
+  event.agent = request.header("user-agent") ?? request.header("grpcgateway-user-agent") ?? "";
+  return event;
+}
+
+/** Returns the user name in an HTTP Basic header, or "". Without a colon, the text may be a secret. */
+export function basicUser(authorization: string | undefined): string {
+  const encoded = /^basic +(\S+)$/i.exec(authorization ?? "")?.[1] ?? "";
+  return /^([^:]*):/.exec(Buffer.from(encoded, "base64").toString())?.[1] ?? "";
+}

@@ -1,0 +1,165 @@
+/** Observes gRPC calls, whether they come over HTTP/2, through the gateway or from an extension. */
+
+import { type Clock, concatBytes } from "@kvorum/base";
+import { GrpcStatus, etcdserverpb as pb } from "@kvorum/proto";
+import type {
+  InterceptedRequest,
+  RequestObserver,
+  RequestOutcome,
+  SettledProposal,
+} from "@kvorum/server/extension";
+import type { Auditor } from "../auditor.ts";
+import type { AuditEvent } from "../event.ts";
+import { clientEvent, UNAVAILABLE_MESSAGE } from "./client-event.ts";
+import { type MethodSpec, methodSpec, setRange } from "./v3-requests.ts";
+import { ignoreDecodeError, readResponse, setError, setWatchError } from "./v3-results.ts";
+
+/** The responses of these methods are not read: they are streams, or contain a token. */
+const UNREAD_RESPONSES = new Set([
+  "Authenticate",
+  "LeaseKeepAlive",
+  "Observe",
+  "RangeStream",
+  "Snapshot",
+]);
+/** These methods propose several entries, so one applied entry does not mean that they succeeded. */
+const COMPOSED = new Set(["Lock", "Campaign"]);
+
+interface Route {
+  readonly name: string;
+  readonly spec: MethodSpec;
+  readonly readsResponse: boolean;
+}
+
+/** By path. Only the server's own methods reach an interceptor, so this map is bounded. */
+const routes = new Map<string, Route | null>();
+
+function routeOf(path: string): Route | null {
+  let route = routes.get(path);
+  if (route === undefined) {
+    const name = path.slice(path.lastIndexOf("/") + 1);
+    const isProbe = path.startsWith("/grpc.health.");
+    route = isProbe
+      ? null
+      : { name, spec: methodSpec(name), readsResponse: !UNREAD_RESPONSES.has(name) };
+    routes.set(path, route);
+  }
+  return route;
+}
+
+export function observeCall(auditor: Auditor, clock: Clock, request: InterceptedRequest) {
+  const route = routeOf(request.method);
+  if (route === null) return undefined;
+  if (route.name === "Watch") return new WatchObserver(auditor, request);
+  return new CallObserver(auditor, clock, request, route);
+}
+
+/** Logs one record when the call finishes. */
+class CallObserver implements RequestObserver {
+  readonly #auditor: Auditor;
+  readonly #clock: Clock;
+  readonly #request: InterceptedRequest;
+  readonly #route: Route;
+  readonly #event: AuditEvent;
+  readonly #startedMs: number;
+  #isSelected = false;
+  #isRejected = false;
+  #isApplied = false;
+
+  constructor(auditor: Auditor, clock: Clock, request: InterceptedRequest, route: Route) {
+    this.#auditor = auditor;
+    this.#clock = clock;
+    this.#request = request;
+    this.#route = route;
+    this.#event = clientEvent(request, route.name, route.spec.verb, route.spec.isRoutine);
+    this.#startedMs = clock.monotonicMs();
+  }
+
+  received(message: Uint8Array): void {
+    const event = this.#event;
+    try {
+      this.#route.spec.describe?.(event, message, this.#auditor);
+    } catch (error) {
+      ignoreDecodeError(error);
+    }
+    // The size of an auth request would reveal the length of a password.
+    if (event.verb === "write") event.bytes = message.length;
+    this.#isSelected = event.claimedUser !== "" || this.#auditor.policy.selects(event);
+    this.#isRejected = this.#auditor.rejects(event);
+    if (this.#isRejected) this.#request.reject(GrpcStatus.Unavailable, UNAVAILABLE_MESSAGE);
+  }
+
+  proposalSettled({ index, error }: SettledProposal): void {
+    if (index > 0) this.#event.index = index;
+    this.#isApplied = error === null;
+  }
+
+  sent(head: Uint8Array, body: Uint8Array): void {
+    if (!this.#isSelected || !this.#route.readsResponse) return;
+    readResponse(this.#event, head);
+    readResponse(this.#event, body);
+  }
+
+  finished({ status, message, responseBytes = 0 }: RequestOutcome): void {
+    const event = this.#event;
+    if (this.#isRejected || (status === GrpcStatus.OK && !this.#isSelected)) return;
+    event.principal ??= this.#request.principal();
+    if (status !== GrpcStatus.OK) {
+      setError(event, status, message);
+      // The client canceled the call, but the entry was applied.
+      if (this.#isApplied && !COMPOSED.has(event.method)) event.outcome = "applied";
+    } else if (event.method === "Authenticate") {
+      event.principal = { user: event.claimedUser, auth: "basic" };
+      event.claimedUser = "";
+    }
+    if (event.verb === "read" || event.method === "Snapshot") event.bytes = responseBytes;
+    event.durationMs = this.#clock.monotonicMs() - this.#startedMs;
+    this.#auditor.log(event);
+  }
+}
+
+/** Logs one record for each watcher of a stream, when the server accepts or rejects it. */
+class WatchObserver implements RequestObserver {
+  readonly #auditor: Auditor;
+  readonly #request: InterceptedRequest;
+  /** The server responds to create requests in order. */
+  readonly #pending: AuditEvent[] = [];
+
+  constructor(auditor: Auditor, request: InterceptedRequest) {
+    this.#auditor = auditor;
+    this.#request = request;
+  }
+
+  received(message: Uint8Array): void {
+    let create: pb.WatchCreateRequest | null = null;
+    try {
+      create = pb.decodeWatchRequest(message).createRequest;
+    } catch (error) {
+      ignoreDecodeError(error);
+    }
+    if (create === null) return;
+    const event = clientEvent(this.#request, "Watch", "watch");
+    setRange(event, create);
+    if (create.startRevision > 0) event.params = { start_revision: create.startRevision };
+    if (!this.#auditor.rejects(event)) this.#pending.push(event);
+    else this.#request.reject(GrpcStatus.Unavailable, UNAVAILABLE_MESSAGE);
+  }
+
+  sent(head: Uint8Array, body: Uint8Array): void {
+    if (this.#pending.length === 0) return;
+    const response = pb.decodeWatchResponse(concatBytes([head, body]));
+    if (!response.created) return;
+    const event = this.#pending.shift()!;
+    event.principal ??= this.#request.principal();
+    event.revision = response.header?.revision ?? 0;
+    if (response.canceled) setWatchError(event, response.cancelReason);
+    this.#auditor.log(event);
+  }
+
+  finished({ status, message }: RequestOutcome): void {
+    for (const event of this.#pending.splice(0)) {
+      setError(event, status, message);
+      this.#auditor.log(event);
+    }
+  }
+}

@@ -1,0 +1,118 @@
+import { ValueError } from "@kvorum/base";
+import { pause } from "@kvorum/client";
+import { type ExtensionHost, parseRotation } from "@kvorum/server/extension";
+import {
+  counter,
+  createMetrics,
+  gauge,
+  goErrorText,
+  type RotationSettings,
+} from "@kvorum/telemetry";
+import { addApiFeature } from "../plain-api/feature.ts";
+import { Auditor } from "./auditor.ts";
+import { DENIALS_TOPIC } from "./denials.ts";
+import type { Flags } from "./flags.ts";
+import { BUFFER_BYTES, POLICY_POLL_MS, STRICT_BUFFER_FACTOR } from "./limits.ts";
+import { type Destination, openFile, openStdout } from "./output/destination.ts";
+import { LogWriter } from "./output/log-writer.ts";
+import { Policy } from "./policy/policy.ts";
+import { PolicyFile, readHmacKey } from "./policy/policy-file.ts";
+import { auditFeature } from "./routes.ts";
+import { appliedListener } from "./sources/applied-entries.ts";
+import { denialListener } from "./sources/http-denials.ts";
+import { observeV2 } from "./sources/v2-requests.ts";
+import { observeCall } from "./sources/v3-calls.ts";
+
+// biome-ignore format: one line per metric
+const metricTable = {
+  records: counter("kvorum_audit_records_total", "Requests and entries that were added to the audit log."),
+  dropped: counter("kvorum_audit_dropped_total", "Audit records that were discarded because the buffer was full."),
+  rejected: counter("kvorum_audit_rejected_total", "Requests that --audit-mode=strict rejected."),
+  failing: gauge("kvorum_audit_write_failing", "Whether the last write to the audit log failed."),
+  policyInvalid: gauge("kvorum_audit_policy_invalid", "Whether the policy file is invalid, so that an older policy applies."),
+};
+
+export async function start(host: ExtensionHost<Flags>): Promise<void> {
+  const { clock, flags, log, timers } = host;
+  const metrics = createMetrics(host.metrics, metricTable);
+  const isStrict = flags["audit-mode"] === "strict";
+  const keyPath = flags["audit-hmac-key-file"];
+  const hmacKey = keyPath === "" ? null : await readHmacKey(keyPath);
+  const policyPath = flags["audit-policy-file"];
+  const policyFile = policyPath === "" ? null : new PolicyFile(policyPath, hmacKey !== null);
+  const policy = (await policyFile?.readIfChanged()) ?? new Policy();
+
+  const writer = new LogWriter({
+    destination: await openDestination(host),
+    clock,
+    timers,
+    memberName: host.config.name,
+    maxBytes: isStrict ? STRICT_BUFFER_FACTOR * BUFFER_BYTES : BUFFER_BYTES,
+    onDrop: () => metrics.dropped.increment(),
+    onFailure(error) {
+      metrics.failing.set(error === null ? 0 : 1);
+      if (error === null) log.info("writing the audit log again");
+      else log.error("failed to write the audit log; retrying", { error: goErrorText(error) });
+    },
+  });
+  const note = (method: string) => writer.append(`,"api":"audit","method":"${method}"`);
+  note("Start");
+  host.onStop(async () => {
+    note("Stop");
+    await writer.close();
+    if (writer.pendingBytes > 0)
+      log.error("audit records were lost", { bytes: writer.pendingBytes });
+  });
+
+  const auditor = new Auditor({
+    writer,
+    hmacKey,
+    strictBytes: isStrict ? BUFFER_BYTES : null,
+    onRecord: () => metrics.records.increment(),
+    onReject: () => metrics.rejected.increment(),
+  });
+  auditor.policy = policy;
+  host.intercept((request) =>
+    request.api === "v2"
+      ? observeV2(auditor, clock, request)
+      : observeCall(auditor, clock, request),
+  );
+  host.onApplied(appliedListener(auditor, flags["audit-applied"]));
+  host.provide(DENIALS_TOPIC, denialListener(auditor));
+  if (isStrict) {
+    host.addReadinessCheck(() =>
+      auditor.isUnavailable ? "the audit log cannot be written" : null,
+    );
+  }
+
+  if (policyFile === null) return;
+  host.run("reload the policy", async () => {
+    for (;;) {
+      await pause(POLICY_POLL_MS, host.stopping, timers);
+      if (host.stopping.aborted) return;
+      try {
+        const changed = await policyFile.readIfChanged();
+        if (changed === null) continue;
+        auditor.policy = changed;
+        note("PolicyChange");
+        metrics.policyInvalid.set(0);
+        log.info("reloaded the audit policy");
+      } catch (error) {
+        if (!(error instanceof ValueError)) throw error;
+        metrics.policyInvalid.set(1);
+        log.error("keeping the previous audit policy", { error: error.message });
+      }
+    }
+  });
+}
+
+async function openDestination(host: ExtensionHost<Flags>): Promise<Destination> {
+  const path = host.flags["audit-log-path"];
+  if (path === "-") return openStdout();
+  const rotation = parseRotation(host.flags["audit-log-rotation-config-json"]) as RotationSettings;
+  const file = await openFile(path, rotation, host.clock).catch((error: unknown) => {
+    throw new Error(`--audit-log-path: ${goErrorText(error)}`, { cause: error });
+  });
+  addApiFeature(host, auditFeature({ path, file, member: host.config.name }));
+  return file;
+}
