@@ -94,3 +94,31 @@ groups:
           severity: warning
         annotations:
           summary: "An extension on {{ $labels.instance }} keeps failing. See the log."
+  - name: kvorum-audit
+    rules:
+      - alert: KvorumAuditWriteFailing
+        expr: kvorum_audit_write_failing == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its audit log."
+      - alert: KvorumAuditRecordsDropped
+        expr: increase(kvorum_audit_dropped_total[10m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} discards audit records because its destination is too slow or full."
+      - alert: KvorumAuditRejectsRequests
+        expr: increase(kvorum_audit_rejected_total[10m]) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} rejects requests because it cannot write its audit log."
+      - alert: KvorumAuditPolicyInvalid
+        expr: kvorum_audit_policy_invalid == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The audit policy of {{ $labels.instance }} is invalid, and would prevent a restart."

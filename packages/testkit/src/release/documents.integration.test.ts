@@ -56,6 +56,7 @@ test("the operators' manual works from the first start to the way back to Go", {
 });
 
 for (const [page, expected] of [
+  ["docs/audit.md", /"method":"DeleteRange","verb":"write","key":"app\/"/],
   ["docs/concepts.md", /\nblue\nSUCCESS\n.*"Count" : 0\n$/s],
   ["docs/migration.md", /^OK\n/],
   ["docs/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
