@@ -81,14 +81,16 @@ function refusalReason(core: Core, change: ConfChangeV2): string | null {
 }
 
 /**
- * Whether the change would remove every voter. No quorum would then be possible, and no member
+ * Whether the change would remove or demote every voter. No quorum would then be possible, and no member
  * could apply the change.
  */
 function removesAllVoters({ tracker }: Core, { changes }: ConfChangeV2): boolean {
   const voters = new Set(tracker.configuration.voters);
   for (const { type, nodeId } of changes) {
-    if (type === ConfChangeType.ConfChangeRemoveNode) voters.delete(nodeId);
-    else if (type === ConfChangeType.ConfChangeAddNode) voters.add(nodeId);
+    // Applying a change skips operations without an ID.
+    if (nodeId === NONE || type === ConfChangeType.ConfChangeUpdateNode) continue;
+    if (type === ConfChangeType.ConfChangeAddNode) voters.add(nodeId);
+    else voters.delete(nodeId);
   }
   return voters.size === 0;
 }
