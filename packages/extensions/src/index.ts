@@ -7,6 +7,7 @@ import { webConsole } from "./console/extension.ts";
 import { example } from "./example/extension.ts";
 import { plainApi } from "./plain-api/extension.ts";
 import { pprof } from "./pprof/extension.ts";
+import { space } from "./space/extension.ts";
 import { tracing } from "./tracing/extension.ts";
 
 // biome-ignore format: one line per extension
@@ -17,5 +18,6 @@ export const extensions: readonly Extension[] = [
   plainApi,
   catalog,
   webConsole,
+  space,
   example,
 ];

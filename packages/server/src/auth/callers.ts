@@ -77,6 +77,11 @@ export class Callers {
     this.#assigned.set(peer, identity);
   }
 
+  /** Whether the member itself makes the call, through an extension. */
+  isSystem(call: Credentials): boolean {
+    return this.#assigned.get(call.peer) === "system";
+  }
+
   /** Whether the call's token may come from an entry that this member has not applied yet. */
   isTokenPending(call: Credentials): boolean {
     if (!this.#auth.isEnabled || this.#tokens !== null) return false;

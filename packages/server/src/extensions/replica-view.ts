@@ -121,6 +121,19 @@ export class ReplicaView {
     return this.#member.status();
   }
 
+  /** The size of the local database. `quotaBytes` is Infinity if the quota is disabled. */
+  get space(): {
+    readonly sizeBytes: number;
+    readonly sizeInUseBytes: number;
+    readonly quotaBytes: number;
+    /** Whether compacted revisions are still being deleted. */
+    readonly isCompacting: boolean;
+  } {
+    const { backend, isCompactionDue, quotaBytes } = this.#member.store;
+    const { sizeBytes, sizeInUseBytes } = backend;
+    return { sizeBytes, sizeInUseBytes, quotaBytes, isCompacting: isCompactionDue };
+  }
+
   alarms(): readonly etcdserverpb.AlarmMember[] {
     return this.#member.store.alarms.list(0);
   }

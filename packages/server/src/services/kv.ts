@@ -27,6 +27,7 @@ import {
   failStream,
   gateError,
   learnerGate,
+  maintenanceGate,
   streamGate,
   unary,
   unaryGate,
@@ -174,6 +175,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
     etcdserverpb.decodeCompactionRequest,
     (_request, call, bytes) =>
       member.proposeCall(RequestField.COMPACTION, bytes, call, member.callers.admin(call)),
+    maintenanceGate,
   );
 
   routes.serverStream(`${service}/RangeStream`, (bytes, call) => {

@@ -15,6 +15,7 @@ import {
   gateError,
   learnerGate,
   learnerStreamGate,
+  maintenanceGate,
   onceKnownStream,
   unary,
 } from "./unary.ts";
@@ -97,6 +98,7 @@ export function registerMaintenance(
       const caller = isReading ? callers.known(call) : callers.admin(call);
       member.proposeCall(RequestField.ALARM, bytes, call, caller);
     },
+    maintenanceGate,
   );
 
   unary(
@@ -191,6 +193,7 @@ export function registerMaintenance(
         })
         .catch((error: unknown) => failCall(member, call, error));
     },
+    maintenanceGate,
   );
 }
 

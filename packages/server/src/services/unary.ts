@@ -12,12 +12,14 @@ import type { ServedMember } from "./served-member.ts";
 
 export interface Gate {
   readonly type: "unary" | "stream";
-  /** Whether a learner may serve the request. */
-  readonly learner: boolean;
+  /** Whether a learner may serve the request. `"system"`: only if the member itself makes it. */
+  readonly learner: boolean | "system";
 }
 
 export const unaryGate: Gate = { type: "unary", learner: false };
 export const learnerGate: Gate = { type: "unary", learner: true };
+/** A learner has a database and can raise NOSPACE, so automatic maintenance must work on it. */
+export const maintenanceGate: Gate = { type: "unary", learner: "system" };
 export const streamGate: Gate = { type: "stream", learner: false };
 export const learnerStreamGate: Gate = { type: "stream", learner: true };
 
@@ -31,7 +33,10 @@ export function gateError(
   gate: Gate,
 ): RequestError | null {
   if (call instanceof InnerCall) return null;
-  if (member.isLearner && !gate.learner) return new RequestError("NotSupportedForLearner");
+  if (member.isLearner && gate.learner !== true) {
+    const isAllowed = gate.learner === "system" && member.callers.isSystem(call);
+    if (!isAllowed) return new RequestError("NotSupportedForLearner");
+  }
   const rejection = member.clientRequests.count(gate.type, call.metadata("client-api-version"));
   if (rejection !== null) return rejection;
   if (!member.hasLeader && call.metadata("hasleader") === "true") {

@@ -1,0 +1,40 @@
+/** The thresholds of automatic maintenance. docs/maintenance.md lists them for operators. */
+
+const HOUR_MS = 3_600_000;
+
+/** How often the local sizes are checked. Other members are queried only before a defragmentation. */
+export const CHECK_INTERVAL_MS = 100;
+/** How often a member that waits to defragment queries the others. */
+export const QUEUE_POLL_INTERVAL_MS = 250;
+/** The delay after a failed action, and between checks of an unhealthy cluster. */
+export const RETRY_INTERVAL_MS = 2000;
+
+/** A file is defragmented if both this share of it and `MIN_FREE_BYTES` are free. */
+export const FREE_SHARE = 0.5;
+export const MIN_FREE_BYTES: number = 100 << 20;
+/** A file above `SAFE_QUOTA_SHARE` is defragmented if this share of it is free. */
+export const NEAR_QUOTA_FREE_SHARE = 0.1;
+/** The minimum time between the previous defragmentation and a routine one. */
+export const ROUTINE_DEFRAG_INTERVAL_MS: number = HOUR_MS;
+/** A failed defragmentation may have filled the disk, so recovery waits this long to retry it. */
+export const FAILED_DEFRAG_INTERVAL_MS = 60_000;
+
+/** Recovery starts when the file reaches this share of the quota. */
+export const RECOVERY_QUOTA_SHARE = 0.9;
+/** Recovery aims for a file below this share of the quota, and only then disarms the alarm. */
+export const SAFE_QUOTA_SHARE = 0.8;
+/** Recovery does not defragment to gain less than this share of the quota, which could repeat forever. */
+export const MIN_GAIN_QUOTA_SHARE = 0.01;
+
+/** The sliding window of --auto-space-max-disarms. */
+export const DISARM_WINDOW_MS: number = HOUR_MS;
+
+/** The leader waits this long before it defragments, so that followers can announce their need first. */
+export const LEADER_DELAY_MS: number = 2 * QUEUE_POLL_INTERVAL_MS;
+/** A voter whose applied index is further behind the commit index is unhealthy. */
+export const MAX_LAG_ENTRIES = 5000;
+
+/** The revision is sampled this many times per --auto-space-min-history. */
+export const HISTORY_SAMPLES = 100;
+/** The number of past actions in the status section. */
+export const RECENT_ACTIONS = 10;
