@@ -3,11 +3,13 @@
  * failure.
  */
 
+import { extensions } from "@kvorum/extensions";
 import { systemTimers } from "@kvorum/http2";
 import { MemberRemoved } from "@kvorum/member";
 import { isProxyDirectory } from "@kvorum/proxy/directory";
 import type { RunningProxy } from "@kvorum/proxy/http";
 import {
+  afterRemoval,
   decideStart,
   PANIC_EXIT_CODE,
   type RunningServer,
@@ -95,7 +97,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
       return;
     }
     const isRefused = error instanceof StartRefused;
-    if (error instanceof MemberRemoved) endRemoved(config, log);
+    if (error instanceof MemberRemoved) await endRemoved(config, log);
     if (!isRefused) {
       const failure = describeStartupFailure(error);
       log.fatal(failure.message, { error: failure.error, ...corruptionAdvice(error) });
@@ -121,7 +123,7 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
   const error = await server.failure;
   if (error instanceof MemberRemoved) {
     await server.stop();
-    endRemoved(config, log);
+    await endRemoved(config, log);
   }
   log.fatal("member stopped after a fatal error", {
     error: error instanceof Error ? error : String(error),
@@ -132,10 +134,12 @@ async function run(config: ServerConfig, log: Logger): Promise<void> {
 
 /**
  * Exits after this member was removed from the cluster. A restart with the same data would exit in
- * the same way.
+ * the same way, unless an extension moves the data aside.
  */
-function endRemoved({ dataDir, inMemory }: ServerConfig, log: Logger): never {
+async function endRemoved(config: ServerConfig, log: Logger): Promise<never> {
+  const { dataDir, inMemory } = config;
   if (!inMemory) log.warn("data-dir used by this member must be removed", { "data-dir": dataDir });
+  await afterRemoval(extensions, config, log);
   log.flush();
   process.exit(0);
 }

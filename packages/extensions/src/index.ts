@@ -5,6 +5,7 @@ import { audit } from "./audit/extension.ts";
 import { catalog } from "./catalog/extension.ts";
 import { webConsole } from "./console/extension.ts";
 import { example } from "./example/extension.ts";
+import { join } from "./join/extension.ts";
 import { plainApi } from "./plain-api/extension.ts";
 import { pprof } from "./pprof/extension.ts";
 import { space } from "./space/extension.ts";
@@ -19,5 +20,6 @@ export const extensions: readonly Extension[] = [
   catalog,
   webConsole,
   space,
+  join,
   example,
 ];

@@ -11,6 +11,7 @@ export { decideStart, type StartDecision } from "./command/start-command.ts";
 export { DEFAULT_NICENESS } from "./config/flags.ts";
 export type { ServerConfig } from "./config/server-config.ts";
 export { parseServerUrl } from "./config/server-url.ts";
+export { afterRemoval } from "./extensions/membership-hooks.ts";
 export { startServer } from "./first-release.ts";
 export { NodeExchange } from "./http/node-exchange.ts";
 export { ClientListener } from "./listeners/client-listener.ts";

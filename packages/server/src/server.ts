@@ -38,6 +38,7 @@ import { type FeatureGate, featureGates } from "./config/feature-gates.ts";
 import type { ServerConfig } from "./config/server-config.ts";
 import { logSettings } from "./config/settings-log.ts";
 import { ExtensionRuntime } from "./extensions/extension-runtime.ts";
+import { clusterFinder } from "./extensions/membership-hooks.ts";
 import { Http2Exchange } from "./http/http2-exchange.ts";
 import { notFound } from "./http/plain-response.ts";
 import { RouteTable } from "./http/route-table.ts";
@@ -140,7 +141,8 @@ async function start(config: ServerConfig, logger: Logger, ports: Ports): Promis
     // refused from peers at the same stage. A bound port would make them wait.
     const isBoundFirst = isTokenNeeded(config);
     if (isBoundFirst) await listen();
-    const bootstrap = await bootstrapOf(config, logger, ports, { tls, names });
+    const findCluster = await clusterFinder(ports.extensions ?? [], config, logger);
+    const bootstrap = await bootstrapOf(config, logger, ports, { tls, names, findCluster });
     if (!isBoundFirst) await listen();
     return await serve(config, logger, ports, {
       listeners,

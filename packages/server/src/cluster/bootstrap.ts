@@ -10,7 +10,7 @@
  * This module writes nothing. Rejections are logged as etcd logs them.
  */
 
-import { createHash, randomUUID } from "node:crypto";
+import { createHash, randomBytes, randomUUID } from "node:crypto";
 import { assert, compareVersions, type MinorVersion, parseVersion, ValueError } from "@kvorum/base";
 import { type Bootstrap, type BootstrapMember, CLUSTER_VERSION } from "@kvorum/member";
 import {
@@ -51,6 +51,13 @@ export interface BootstrapPorts {
   readonly log: Logger;
 }
 
+/** The cluster that an extension has chosen for a member without data. */
+export type FoundCluster =
+  /** A new cluster that consists of this member. */
+  | { readonly kind: "new" }
+  /** `memberId` is one of `members`. */
+  | ({ readonly kind: "existing"; readonly memberId: bigint } & PeerMembership);
+
 /** Per-peer timeout for checking whether this member has already been started. */
 const FOUNDED_TIMEOUT_MS = 1000;
 /** Per-URL timeout for fetching the membership when joining. */
@@ -72,6 +79,27 @@ export async function decideBootstrap(
     config.initialClusterState === "new"
       ? await foundNew(config, ports)
       : await joinExisting(config, ports);
+  if (typeof decided !== "string") return decided;
+  logBootstrapRefusal(ports.log, decided);
+  return null;
+}
+
+/** Like `decideBootstrap`, for a cluster that does not come from the settings. */
+export async function adoptCluster(
+  config: BootstrapConfig,
+  found: FoundCluster,
+  ports: Omit<BootstrapPorts, "resolveHost">,
+): Promise<Bootstrap | null> {
+  if (found.kind === "new") {
+    const urls = config.initialAdvertisePeerUrls.map(({ text }) => `${config.name}=${text}`);
+    // The ID is random so that the members of an earlier cluster at these URLs reject this one.
+    const clusterId = randomBytes(8).readBigUInt64BE();
+    return { ...newBootstrap({ ...config, initialCluster: urls.join(",") }), clusterId };
+  }
+  const own = found.members.find(({ ID }) => ID === found.memberId);
+  assert(own !== undefined, "the cluster does not list the joining member");
+  const others = found.members.flatMap((member) => (member === own ? [] : member.peerURLs));
+  const decided = await joinAs(config, ports, { found, own, others });
   if (typeof decided !== "string") return decided;
   logBootstrapRefusal(ports.log, decided);
   return null;
@@ -240,6 +268,20 @@ async function joinExisting(
   if (typeof own === "string") {
     return `error validating peerURLs ${membershipText(found)}: ${own}`;
   }
+  return await joinAs(config, ports, { found, own, others });
+}
+
+/** Checks that this process may start as `own`. `others` are the other members' peer URLs. */
+async function joinAs(
+  config: BootstrapConfig,
+  ports: Omit<BootstrapPorts, "resolveHost">,
+  {
+    found,
+    own,
+    others,
+  }: { found: PeerMembership; own: etcdserverpb.Member; others: readonly string[] },
+): Promise<Bootstrap | string> {
+  const { requests } = ports;
   if (await hasBeenStarted(own.ID, others, requests)) return startedRefusal(own.ID);
   const rejection =
     config.inMemory === true ? await inMemoryJoinRefusal(own, found, requests) : null;
@@ -365,7 +407,7 @@ function membershipText({ clusterId, members }: PeerMembership): string {
  */
 async function isCompatible(
   config: BootstrapConfig,
-  { requests, log }: BootstrapPorts,
+  { requests, log }: Omit<BootstrapPorts, "resolveHost">,
   { found, own }: { readonly found: PeerMembership; readonly own: etcdserverpb.Member },
 ): Promise<boolean> {
   const limits = { timeoutMs: 5000 + 2 * config.electionTimeoutMs };

@@ -46,6 +46,10 @@ export function isEmptyLog(at: {
   readonly fileSystem: FileSystem;
   readonly directory: string;
 }): boolean {
+  // Avoid reading a long log twice at every startup.
+  if (at.fileSystem.list(at.directory).filter((name) => name.endsWith(".wal")).length > 1) {
+    return false;
+  }
   let log: LockedLog | null = null;
   try {
     log = LockedLog.open({ ...at, mayRepair: false });

@@ -1,21 +1,27 @@
 /**
  * Detects a member's first start and determines its initial cluster. Discovery completes the
- * settings if configured, and bootstrap.ts validates them.
+ * settings if configured, and bootstrap.ts validates them. An extension may replace the settings.
  */
 
+import type { LookupFunction } from "node:net";
 import { resolve } from "node:path";
-import type { EventLoop } from "@kvorum/base";
+import type { Clock, EventLoop, Timers } from "@kvorum/base";
 import { wakefulTimers } from "@kvorum/http2";
 import type { Bootstrap } from "@kvorum/member";
 import type { CachingResolver } from "@kvorum/names";
-import { HttpPeerRequests } from "@kvorum/peer";
+import { HttpPeerRequests, type PeerRequests } from "@kvorum/peer";
 import { type FileSystem, NodeFileSystem, Wal } from "@kvorum/storage";
 import type { Logger } from "@kvorum/telemetry";
 import type { ResolveHost } from "../config/initial-cluster.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import { StartRefused } from "../process/startup-error.ts";
 import type { MemberTls } from "../tls/create-tls.ts";
-import { decideBootstrap, unfinishedBootstrap } from "./bootstrap.ts";
+import {
+  adoptCluster,
+  decideBootstrap,
+  type FoundCluster,
+  unfinishedBootstrap,
+} from "./bootstrap.ts";
 import {
   type Discover,
   type DiscoveredCluster,
@@ -30,18 +36,37 @@ interface FirstStartDependencies extends EventLoop {
   readonly storage?: { readonly fileSystem: FileSystem };
 }
 
+export interface FindClusterDependencies {
+  readonly clock: Clock;
+  /** These timers keep the process alive, because no port is bound yet. */
+  readonly timers: Timers;
+  readonly lookup: LookupFunction;
+  /** Queries peer URLs with this member's peer certificates. */
+  readonly peers: Pick<PeerRequests, "members">;
+}
+
+/** @throws StartRefused, logged */
+export type FindCluster = (dependencies: FindClusterDependencies) => Promise<FoundCluster>;
+
+interface BootstrapSources {
+  readonly tls: MemberTls;
+  readonly names: CachingResolver;
+  /** If set, it replaces --initial-cluster and discovery. */
+  readonly findCluster: FindCluster | null;
+}
+
 /** Returns the identity of a member that has no data, or null if its WAL provides the identity. */
 export async function bootstrapOf(
   config: ServerConfig,
   logger: Logger,
   ports: FirstStartDependencies,
-  { tls, names }: { readonly tls: MemberTls; readonly names: CachingResolver },
+  { tls, names, findCluster }: BootstrapSources,
 ): Promise<Bootstrap | null> {
   if (hasWal(config, ports)) {
-    // After a crash right after the WAL was created, a member that uses discovery must discover its
-    // peers again.
-    const isUnfinished = isDiscoveryRequested(config) && isEmptyLog(logPlace(config, ports));
-    if (!isUnfinished) return unfinishedBootstrap(config);
+    // After a crash right after the WAL was created, a member whose settings do not list its
+    // peers must find them again.
+    if (findCluster === null && !isDiscoveryRequested(config)) return unfinishedBootstrap(config);
+    if (!isEmptyLog(logPlace(config, ports))) return null;
   }
   const requests = new HttpPeerRequests({
     timers: ports.timers,
@@ -59,6 +84,14 @@ export async function bootstrapOf(
   const patient = (): ResolveHost =>
     retryingResolver(resolveHost, { clock: ports.clock, pause, log: logger });
   try {
+    if (findCluster !== null) {
+      const { clock } = ports;
+      const { lookup } = names;
+      const found = await findCluster({ clock, timers: wakefulTimers, lookup, peers: requests });
+      const bootstrap = await adoptCluster(config, found, { requests, log: logger });
+      if (bootstrap === null) throw new StartRefused("the member cannot join the cluster");
+      return bootstrap;
+    }
     const discovery = { ...ports, log: logger, resolveHost: patient() };
     const members = await membersOf(config, discovery);
     const bootstrap = await decideBootstrap(

@@ -9,6 +9,8 @@ import type { Clock, Timers } from "@kvorum/base";
 import type { AppliedListener } from "@kvorum/member";
 import type { LogRetention } from "@kvorum/storage";
 import type { Logger, MetricsRegistry } from "@kvorum/telemetry";
+import type { FoundCluster } from "../cluster/bootstrap.ts";
+import type { FindClusterDependencies } from "../cluster/first-start.ts";
 import type { FlagTable, FlagValues } from "../config/flags.ts";
 import type { ServerConfig } from "../config/server-config.ts";
 import type { ServerUrl } from "../config/server-url.ts";
@@ -25,6 +27,8 @@ export interface Extension<Flags extends FlagTable = FlagTable> {
   readonly name: string;
   /** Merged into the command line, `--help`, the `ETCD_*` variables and the configuration file. */
   readonly flags: Flags;
+  /** Whether the module has `findCluster` or `afterRemoval`, and must therefore be loaded early. */
+  readonly hasMembershipHooks?: boolean;
   /** Returns why the settings are invalid, or null. An error prevents startup. */
   validate?(settings: ExtensionSettings<Flags>): string | null;
   isEnabled(settings: ExtensionSettings<Flags>): boolean;
@@ -38,6 +42,19 @@ export interface ExtensionModule<Flags extends FlagTable = FlagTable> {
    * opens its data directory; an exception prevents startup.
    */
   start(host: ExtensionHost<Flags>): void | Promise<void>;
+  /**
+   * Determines the cluster of a member that has no data, in place of `--initial-cluster`. Runs
+   * before the ports are bound; an exception prevents startup.
+   */
+  findCluster?(host: FirstStartHost<Flags>): Promise<FoundCluster>;
+  /** Runs in the `etcd` command after the cluster has removed this member and it has stopped. */
+  afterRemoval?(settings: ExtensionSettings<Flags>, log: Logger): void;
+}
+
+export interface FirstStartHost<Flags extends FlagTable = FlagTable>
+  extends ExtensionSettings<Flags>,
+    FindClusterDependencies {
+  readonly log: Logger;
 }
 
 export interface ExtensionSettings<Flags extends FlagTable = FlagTable> {

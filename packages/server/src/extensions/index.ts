@@ -1,6 +1,7 @@
 /** `@kvorum/server/extension`: everything that an extension may import from the server. */
 
 export { type Identity, type Principal, SYSTEM_PRINCIPAL } from "../auth/callers.ts";
+export type { FoundCluster } from "../cluster/bootstrap.ts";
 export { type FlagSpec, type FlagTable, flag } from "../config/flags.ts";
 export { parseRotation } from "../config/log-settings.ts";
 export type { ServerConfig } from "../config/server-config.ts";
@@ -21,6 +22,7 @@ export type {
   ExtensionHost,
   ExtensionModule,
   ExtensionSettings,
+  FirstStartHost,
 } from "./extension.ts";
 export type {
   InterceptedRequest,

@@ -1,0 +1,157 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { etcdserverpb } from "@kvorum/proto";
+import type { FirstStartHost } from "@kvorum/server/extension";
+import { Admission } from "./admission.ts";
+import type { ClusterApi } from "./cluster-api.ts";
+import type { Flags } from "./flags.ts";
+import { TransientError } from "./join-error.ts";
+
+type Member = etcdserverpb.Member;
+
+const peerUrl = (host: string) => `http://${host}:2380`;
+
+function started(id: number, name: string): Member {
+  const clientURLs = [`http://${name}:2379`];
+  return { ID: BigInt(id), name, peerURLs: [peerUrl(name)], clientURLs, isLearner: false };
+}
+
+/** A cluster of the members a, b and c, on a clock that only the joiner's delays advance. */
+class FakeCluster {
+  members = [started(10, "a"), started(11, "b"), started(12, "c")];
+  nowMs = 0;
+  /** Each change, with its time in seconds. */
+  readonly changes: string[] = [];
+  isDown: (name: string) => boolean = () => false;
+  /** Called after each change. It can throw to simulate a lost response or a crash. */
+  afterChange = (): void => {};
+
+  join({ name = "d", url = peerUrl(name), replaces = "" }: Record<string, string> = {}) {
+    const ignore = (): void => {};
+    const host = {
+      config: { name, initialAdvertisePeerUrls: [{ text: url }] },
+      flags: { "join-replace": replaces, "join-replace-after": 60_000 },
+      log: { info: ignore, warn: ignore },
+      clock: { monotonicMs: () => this.nowMs },
+      timers: {
+        after: (delayMs: number, callback: () => void) => {
+          this.nowMs += delayMs;
+          assert.ok(this.nowMs < 3_600_000, "still waiting after an hour");
+          queueMicrotask(callback);
+          return { cancel: ignore };
+        },
+      },
+      peers: {
+        members: async ([first]: string[]) => {
+          const member = this.members.find(({ peerURLs }) => peerURLs[0] === first)!;
+          if (member.name === "" || this.isDown(member.name)) throw new Error("connection refused");
+          return { clusterId: 1n };
+        },
+      },
+    };
+    const call = async ({ path }: { path: string }, request: Partial<Member>) => {
+      if (path.endsWith("List")) return { header: { clusterId: 1n }, members: this.members };
+      if (path.endsWith("Remove")) {
+        this.members = this.members.filter(({ ID }) => ID !== request.ID);
+      } else {
+        const added = { ID: 99n, name: "", clientURLs: [], peerURLs: [], isLearner: false };
+        this.members = [...this.members, { ...added, ...request }];
+      }
+      this.changes.push(`${path.split("/Member")[1]} at ${this.nowMs / 1000}`);
+      this.afterChange();
+      return {};
+    };
+    const api = { call } as unknown as ClusterApi;
+    return new Admission(host as unknown as FirstStartHost<Flags>, api, false).run();
+  }
+}
+
+test("a joiner adds itself as a learner, and reuses that record after a restart", async () => {
+  const cluster = new FakeCluster();
+  for (let start = 0; start < 2; start++) {
+    const { members } = cluster;
+    assert.deepEqual(await cluster.join(), {
+      kind: "existing",
+      clusterId: 1n,
+      members: start === 0 ? cluster.members : members,
+      memberId: 99n,
+    });
+  }
+  assert.deepEqual(cluster.changes, ["Add at 0"]);
+  assert.equal(cluster.members.at(-1)?.isLearner, true);
+});
+
+test("a replacement makes each change once, despite a crash or a lost response after it", async () => {
+  for (const failure of [new Error("killed"), new TransientError("timeout")]) {
+    const cluster = new FakeCluster();
+    cluster.isDown = (name) => name === "c";
+    cluster.afterChange = () => {
+      throw failure;
+    };
+    const join = () => cluster.join({ replaces: "c" });
+    if (!(failure instanceof TransientError)) {
+      await assert.rejects(join(), failure);
+      await assert.rejects(join(), failure);
+    }
+    await join();
+    assert.equal(cluster.changes.length, 2);
+    assert.equal(cluster.changes[0], "Remove at 60");
+    assert.deepEqual(
+      cluster.members.map(({ ID }) => ID),
+      [10n, 11n, 99n],
+    );
+  }
+});
+
+test("a member can be replaced under its old name and URL, or by its ID", async () => {
+  for (const options of [{ name: "c", replaces: "c" }, { replaces: "c" }, { replaces: "b" }]) {
+    const cluster = new FakeCluster();
+    cluster.members = [started(1, "a"), started(2, "x"), started(0xb, "c")];
+    cluster.isDown = (name) => name === "c";
+    await cluster.join(options);
+    assert.deepEqual(cluster.changes, ["Remove at 60", "Add at 60"]);
+  }
+});
+
+test("a member that responds within the 60 s is not removed", async () => {
+  const cluster = new FakeCluster();
+  cluster.isDown = (name) => name === "c" && cluster.nowMs < 59_000;
+  await assert.rejects(cluster.join({ replaces: "c" }), /member c \(c\) is running/);
+  assert.deepEqual(cluster.changes, []);
+});
+
+test("the 60 s count only while a majority responds", async () => {
+  const cluster = new FakeCluster();
+  const isOutage = () => cluster.nowMs >= 50_000 && cluster.nowMs < 100_000;
+  cluster.isDown = (name) => name === "c" || (name === "b" && isOutage());
+  await cluster.join({ replaces: "c" });
+  assert.deepEqual(cluster.changes, ["Remove at 160", "Add at 160"]);
+});
+
+test("a joiner that cannot reach the peer URLs does not add itself", async () => {
+  const cluster = new FakeCluster();
+  cluster.isDown = () => cluster.nowMs < 30_000;
+  await cluster.join();
+  assert.deepEqual(cluster.changes, ["Add at 30"]);
+});
+
+test("mistakes are reported before anything is changed", async () => {
+  for (const [options, message] of [
+    [{ name: "c" }, /already uses this peer URL.*add --join-replace=c/],
+    [{ name: "a", url: peerUrl("d") }, /already has this name/],
+    [{ name: "a", url: peerUrl("d"), replaces: "c" }, /already has this name/],
+    [{ url: peerUrl("localhost"), replaces: "c" }, /cannot reach the peer URL/],
+    [{ replaces: "cc" }, /no member has the name or ID "cc"; unresponsive members: c \(c\)/],
+  ] as const) {
+    const cluster = new FakeCluster();
+    cluster.isDown = (name) => name === "c";
+    await assert.rejects(cluster.join(options), message);
+    assert.deepEqual(cluster.changes, []);
+  }
+  const cluster = new FakeCluster();
+  cluster.members = [started(1, "a"), { ...started(2, "b"), name: "a" }];
+  await assert.rejects(
+    cluster.join({ replaces: "a" }),
+    /matches several members: a \(1\), a \(2\)/,
+  );
+});

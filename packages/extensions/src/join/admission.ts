@@ -1,0 +1,175 @@
+/** Obtains a member ID for a process without data: removes the replaced member and adds a learner. */
+
+import { cluster, pause } from "@kvorum/client";
+import type { etcdserverpb } from "@kvorum/proto";
+import type { FirstStartHost, FoundCluster } from "@kvorum/server/extension";
+import type { ClusterApi } from "./cluster-api.ts";
+import type { Flags } from "./flags.ts";
+import { JoinError, TransientError, waitLogger } from "./join-error.ts";
+import { DIAL_TIMEOUT_MS, RETRY_INTERVAL_MS } from "./limits.ts";
+import { isClusterAbsent } from "./local-checks.ts";
+import { describe, hasStarted, type Joiner, nextJoinStep } from "./plan.ts";
+
+type Member = etcdserverpb.Member;
+
+interface Membership {
+  readonly clusterId: bigint;
+  readonly members: readonly Member[];
+}
+
+export class Admission {
+  readonly #host: FirstStartHost<Flags>;
+  readonly #api: Pick<ClusterApi, "call">;
+  readonly #joiner: Joiner;
+  /** Cleared once the cluster has responded. */
+  #mayBootstrap: boolean;
+  /** The member to replace, and the start of the unbroken period in which it has not responded. */
+  #silence: { readonly id: bigint; readonly sinceMs: number } | null = null;
+  #hasFoundReplaced = false;
+
+  constructor(host: FirstStartHost<Flags>, api: Pick<ClusterApi, "call">, mayBootstrap: boolean) {
+    const { config, flags } = host;
+    this.#host = host;
+    this.#api = api;
+    this.#mayBootstrap = mayBootstrap;
+    this.#joiner = {
+      name: config.name,
+      peerUrls: config.initialAdvertisePeerUrls.map(({ text }) => text),
+      replaces: flags["join-replace"],
+    };
+  }
+
+  /** Retries transient failures without a limit. @throws JoinError */
+  async run(): Promise<FoundCluster> {
+    const { clock, log, timers } = this.#host;
+    const logWait = waitLogger(log, clock, "waiting to join the cluster");
+    for (;;) {
+      try {
+        const found = await this.#step();
+        if (found !== null) return found;
+      } catch (error) {
+        if (!(error instanceof TransientError)) throw error;
+        logWait(error.message);
+        await pause(RETRY_INTERVAL_MS, undefined, timers);
+      }
+    }
+  }
+
+  /** Returns null if it changed the membership, which must then be read again. */
+  async #step(): Promise<FoundCluster | null> {
+    const { log } = this.#host;
+    if (this.#mayBootstrap && (await isClusterAbsent(this.#host))) {
+      log.warn("nothing listens at the --join URLs; bootstrapping a new cluster");
+      return { kind: "new" };
+    }
+    const silence = this.#silence;
+    this.#silence = null;
+    const membership = await this.#membership();
+    this.#mayBootstrap = false;
+    const step = nextJoinStep(membership.members, this.#joiner);
+    switch (step.action) {
+      case "remove":
+        this.#hasFoundReplaced = true;
+        await this.#remove(
+          step.member,
+          membership,
+          silence?.id === step.member.ID ? silence : null,
+        );
+        return null;
+      case "add":
+        await this.#add(membership);
+        return null;
+      case "start":
+        log.info("joining the cluster", { "member-id": step.member.ID.toString(16) });
+        return { kind: "existing", ...membership, memberId: step.member.ID };
+    }
+  }
+
+  async #membership(): Promise<Membership> {
+    const list = async (linearizable: boolean): Promise<Membership> => {
+      const { header, members } = await this.#api.call(cluster.memberList, { linearizable });
+      return { clusterId: header?.clusterId ?? 0n, members };
+    };
+    // A voter that an operator has added may be the one that the cluster needs for its quorum.
+    const local = await list(false);
+    const step = nextJoinStep(local.members, this.#joiner);
+    return step.action === "start" && !step.member.isLearner ? local : await list(true);
+  }
+
+  async #remove(
+    target: Member,
+    membership: Membership,
+    silence: { readonly sinceMs: number } | null,
+  ): Promise<void> {
+    const { clock, flags, log } = this.#host;
+    const probedMs = clock.monotonicMs();
+    const failures = await this.#probe(membership);
+    if (!failures.has(target)) {
+      throw new JoinError(
+        `member ${describe(target)} is running; stop it first, or start without --join-replace`,
+      );
+    }
+    // Unless a majority responds, the silence may be a fault of this host's network or certificates.
+    requireMajority(membership, failures);
+    const sinceMs = silence?.sinceMs ?? probedMs;
+    this.#silence = { id: target.ID, sinceMs };
+    const requiredMs = flags["join-replace-after"];
+    if (clock.monotonicMs() - sinceMs < requiredMs) {
+      throw new TransientError(
+        `member ${describe(target)} will be removed once it has been unresponsive for ${requiredMs / 1000}s`,
+      );
+    }
+    await this.#api.call(cluster.memberRemove, { ID: target.ID });
+    log.warn("removed the replaced member", { member: describe(target) });
+  }
+
+  async #add(membership: Membership): Promise<void> {
+    const { name, peerUrls, replaces } = this.#joiner;
+    const failures = await this.#probe(membership);
+    requireMajority(membership, failures);
+    // The member may have been removed before a restart. But if another one is dead, assume a typo.
+    const dead = [...failures.keys()].filter(hasStarted);
+    if (replaces !== "" && replaces !== name && !this.#hasFoundReplaced && dead.length > 0) {
+      throw new JoinError(
+        `no member has the name or ID ${JSON.stringify(replaces)}; ` +
+          `unresponsive members: ${dead.map(describe).join(", ")}`,
+      );
+    }
+    try {
+      await this.#api.call(cluster.memberAdd, { peerURLs: [...peerUrls], isLearner: true });
+    } catch (error) {
+      const learners = membership.members.filter(({ isLearner }) => isLearner);
+      if (!(error instanceof TransientError) || learners.length === 0) throw error;
+      throw new TransientError(`${error.message}; learners: ${learners.map(describe).join(", ")}`);
+    }
+    this.#host.log.info("added this member as a learner", { "peer-urls": peerUrls });
+  }
+
+  /** Returns the members that do not respond at their peer URLs, with the reasons. */
+  async #probe({ clusterId, members }: Membership): Promise<Map<Member, string>> {
+    const failures = new Map<Member, string>();
+    const reasons = await Promise.all(
+      members.map(({ peerURLs }) =>
+        this.#host.peers.members(peerURLs, { timeoutMs: DIAL_TIMEOUT_MS }).then(
+          (view) => (view.clusterId === clusterId ? null : "it belongs to another cluster"),
+          (error: Error) => error.message,
+        ),
+      ),
+    );
+    for (const [at, reason] of reasons.entries()) {
+      if (reason !== null) failures.set(members[at]!, reason);
+    }
+    return failures;
+  }
+}
+
+/** @throws TransientError */
+function requireMajority({ members }: Membership, failures: ReadonlyMap<Member, string>): void {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  const failed = voters.filter((voter) => failures.has(voter));
+  if (2 * failed.length < voters.length) return;
+  const reasons = failed.map((voter) => `${describe(voter)}: ${failures.get(voter)}`);
+  throw new TransientError(
+    `no majority of the voters responds at its peer URLs: ${reasons.join("; ")}`,
+  );
+}

@@ -1,0 +1,155 @@
+/** Calls the Cluster API at the `--join` URLs, with the `--join-*` credentials. */
+
+import { readFileSync } from "node:fs";
+import { decodeTextFile } from "@kvorum/base";
+import {
+  type Channel,
+  Client,
+  ClientError,
+  type ClientErrorCode,
+  type Connect,
+  type Credentials,
+  grpcConnector,
+  type Method,
+  parseEndpoint,
+  renewingConnector,
+} from "@kvorum/client";
+import { defaultCas, watchTlsFiles } from "@kvorum/net";
+import { GrpcStatus, type Init } from "@kvorum/proto";
+import type { ExtensionSettings } from "@kvorum/server/extension";
+import type { Flags } from "./flags.ts";
+import { JoinError, TransientError } from "./join-error.ts";
+import { CALL_TIMEOUT_MS, DIAL_TIMEOUT_MS } from "./limits.ts";
+
+type Values = ExtensionSettings<Flags>["flags"];
+
+const NEEDS_ROOT =
+  "set --join-user and --join-password-file, or --join-cert, for a user with the root role";
+
+/** The errors that no retry can fix, with advice. */
+const PERMANENT: ReadonlyMap<ClientErrorCode, string> = new Map([
+  ["AuthFailed", "check --join-user and --join-password-file"],
+  ["UserEmpty", NEEDS_ROOT],
+  ["UserNotFound", NEEDS_ROOT],
+  ["PermissionDenied", NEEDS_ROOT],
+  ["MemberBadURLs", "check --initial-advertise-peer-urls"],
+]);
+
+export function isSecure(url: string): boolean {
+  return /^(https|unixs):/.test(url);
+}
+
+export class ClusterApi implements Disposable {
+  readonly #connectPlain = grpcConnector({ tls: null, dialTimeoutMs: DIAL_TIMEOUT_MS });
+  readonly #connectTls: Connect;
+  readonly #credentials: Credentials | null;
+  /** The URL that responded last comes first. */
+  #urls: readonly string[];
+  readonly #connections = new Map<string, { client: Client; channel: Channel }>();
+  #isClosed = false;
+
+  /** @throws Error if a credential file is unusable. */
+  constructor(flags: Values) {
+    const caFile = flags["join-cacert"];
+    const read = watchTlsFiles({
+      caFile,
+      certFile: flags["join-cert"],
+      keyFile: flags["join-key"],
+    });
+    const readTls = () => ({
+      ...(caFile === "" ? { ca: defaultCas(process.env) } : {}),
+      ...read(),
+    });
+    this.#connectTls = renewingConnector(readTls, { dialTimeoutMs: DIAL_TIMEOUT_MS });
+    this.#credentials = readCredentials(flags);
+    this.#urls = flags.join.map(({ text }) => text);
+  }
+
+  /**
+   * Tries each URL once, until one succeeds. A request may be applied more than once, so it must be
+   * one that the cluster rejects the second time.
+   *
+   * @param preferredUrls - tried before the `--join` URLs.
+   * @throws JoinError, or TransientError with the failure of each URL.
+   */
+  async call<Request, Response>(
+    method: Method<Request, Response>,
+    request: Init<Request>,
+    preferredUrls: readonly string[] = [],
+  ): Promise<Response> {
+    const failures: string[] = [];
+    for (const url of new Set([...preferredUrls, ...this.#urls])) {
+      try {
+        const response = await (await this.#clientOf(url)).unary(method, request);
+        if (this.#urls.includes(url)) this.#urls = [...new Set([url, ...this.#urls])];
+        return response;
+      } catch (error) {
+        failures.push(`${url}: ${transientReason(error)}`);
+      }
+    }
+    throw new TransientError(failures.sort().join("; "));
+  }
+
+  /** Cancels the calls in flight. */
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    for (const { client } of this.#connections.values()) client.close();
+    this.#connections.clear();
+  }
+
+  /** Connects explicitly, because a client waits for its deadline if the connection is refused. */
+  async #clientOf(url: string): Promise<Client> {
+    const known = this.#connections.get(url);
+    if (known?.channel.isOpen === true) return known.client;
+    known?.client.close();
+    if (this.#isClosed) throw new TransientError("the member is shutting down");
+    const connect = isSecure(url) ? this.#connectTls : this.#connectPlain;
+    const channel = await connect(parseEndpoint(url)).catch((error: Error) => {
+      throw new TransientError(error.message);
+    });
+    if (this.#isClosed) {
+      channel.close();
+      throw new TransientError("the member is shutting down");
+    }
+    let unused: Channel | null = channel;
+    const client = new Client({
+      endpoints: [url],
+      connect: async (endpoint) => {
+        const first = unused;
+        unused = null;
+        return first ?? (await connect(endpoint));
+      },
+      credentials: this.#credentials,
+      callTimeoutMs: CALL_TIMEOUT_MS,
+    });
+    this.#connections.set(url, { client, channel });
+    return client;
+  }
+}
+
+/** @throws JoinError if the error is permanent. */
+function transientReason(error: unknown): string {
+  if (error instanceof TransientError) return error.message;
+  if (!(error instanceof ClientError)) throw error;
+  const advice = PERMANENT.get(error.code);
+  if (advice !== undefined) throw new JoinError(`${error.description}; ${advice}`);
+  if (error.status === GrpcStatus.Unimplemented) return `${error.description} (not a client URL?)`;
+  return error.description;
+}
+
+function readCredentials(flags: Values): Credentials | null {
+  const name = flags["join-user"];
+  if (name === "") return null;
+  const path = flags["join-password-file"];
+  let text: string;
+  try {
+    text = decodeTextFile(readFileSync(path));
+  } catch (cause) {
+    throw new JoinError(`cannot read --join-password-file: ${(cause as Error).message}`, { cause });
+  }
+  const password = text.replace(/[\r\n]+$/, "");
+  if (password === "" || /[\r\n]/.test(password)) {
+    throw new JoinError(`--join-password-file: ${path} must contain the password on one line`);
+  }
+  return { kind: "password", name, password };
+}

@@ -1,0 +1,15 @@
+/** Timing of joins and promotions. */
+
+/** The delay between attempts, and between probes of a member that is to be replaced. */
+export const RETRY_INTERVAL_MS = 500;
+/** An unchanged reason for waiting is logged again after this time. */
+export const LOG_INTERVAL_MS = 10_000;
+
+/** The timeout for connecting to a client URL, and for probing a peer URL. */
+export const DIAL_TIMEOUT_MS = 3000;
+/** The timeout for a call. It exceeds a member's default request timeout, whose error says more. */
+export const CALL_TIMEOUT_MS = 10_000;
+
+/** A learner keeps up while it applies each committed entry within this time. */
+export const MAX_LAG_MS = 1000;
+export const LAG_CHECK_INTERVAL_MS = 200;

@@ -1,0 +1,19 @@
+/** `--join-after-removal`: keeps the data of a removed member out of the way of the next start. */
+
+import { renameSync, rmSync, statSync } from "node:fs";
+import { resolve } from "node:path";
+
+const REMOVED = "member.removed";
+
+/** Replaces the data of an earlier removal, so that the volume holds at most one stale copy. */
+export function moveDataAside(dataDir: string): string {
+  const path = resolve(dataDir, REMOVED);
+  rmSync(path, { recursive: true, force: true });
+  renameSync(resolve(dataDir, "member"), path);
+  return path;
+}
+
+/** Returns the wall-clock time at which data was last moved aside, or null. */
+export function removalTimeMs(dataDir: string): number | null {
+  return statSync(resolve(dataDir, REMOVED), { throwIfNoEntry: false })?.ctimeMs ?? null;
+}

@@ -1,0 +1,59 @@
+import { pause } from "@kvorum/client";
+import type {
+  ExtensionHost,
+  ExtensionSettings,
+  FirstStartHost,
+  FoundCluster,
+} from "@kvorum/server/extension";
+import type { Logger } from "@kvorum/telemetry";
+import { Admission } from "./admission.ts";
+import { ClusterApi } from "./cluster-api.ts";
+import type { Flags } from "./flags.ts";
+import { checkPortsAreFree } from "./local-checks.ts";
+import { promote } from "./promotion.ts";
+import { moveDataAside, removalTimeMs } from "./removed-data.ts";
+
+export async function findCluster(host: FirstStartHost<Flags>): Promise<FoundCluster> {
+  const { clock, config, flags, log, timers } = host;
+  using api = new ClusterApi(flags);
+  await checkPortsAreFree(host);
+  const removedMs = config.inMemory ? null : removalTimeMs(config.dataDir);
+  if (removedMs !== null) {
+    // When a cluster is scaled down, its supervisor may restart the process before it stops it.
+    const requiredMs = flags["join-replace-after"];
+    const delayMs = Math.min(requiredMs, removedMs + requiredMs - clock.wallMs());
+    if (delayMs > 0) {
+      log.warn("this member was just removed; waiting before it joins again", {
+        delay: `${Math.ceil(delayMs / 1000)}s`,
+      });
+      await pause(delayMs, undefined, timers);
+    }
+  }
+  const mayBootstrap =
+    flags["join-bootstrap-member"] === config.name &&
+    config.initialClusterState === "new" &&
+    removedMs === null;
+  return await new Admission(host, api, mayBootstrap).run();
+}
+
+export function start(host: ExtensionHost<Flags>): void {
+  if (host.flags["join-as"] === "learner") return;
+  host.run("promote", async () => {
+    if (!host.replica.status().isLearner) return;
+    // The credentials are read only now, so that a voter restarts even if they are missing.
+    using api = new ClusterApi(host.flags);
+    const close = (): void => api[Symbol.dispose]();
+    host.stopping.addEventListener("abort", close);
+    try {
+      await promote(host, api);
+    } finally {
+      host.stopping.removeEventListener("abort", close);
+    }
+  });
+}
+
+export function afterRemoval({ config, flags }: ExtensionSettings<Flags>, log: Logger): void {
+  if (!flags["join-after-removal"] || config.inMemory) return;
+  const path = moveDataAside(config.dataDir);
+  log.warn("moved the data of the removed member aside; the next start joins again", { path });
+}

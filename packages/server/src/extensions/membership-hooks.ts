@@ -1,0 +1,56 @@
+/** Runs the hooks of extensions that act while no member is open: before its first start and after its removal. */
+
+import type { Logger } from "@kvorum/telemetry";
+import type { FindCluster } from "../cluster/first-start.ts";
+import type { ServerConfig } from "../config/server-config.ts";
+import { StartRefused } from "../process/startup-error.ts";
+import type { Extension } from "./extension.ts";
+import { settingsOf } from "./settings.ts";
+
+/** Returns the `findCluster` hook of the first enabled extension that has one, or null. */
+export async function clusterFinder(
+  extensions: readonly Extension[],
+  config: ServerConfig,
+  logger: Logger,
+): Promise<FindCluster | null> {
+  for await (const { name, module, settings } of loadEnabled(extensions, config)) {
+    const { findCluster } = module;
+    if (findCluster === undefined) continue;
+    return async (dependencies) => {
+      const log = logger.named(name);
+      try {
+        return await findCluster({ ...settings, ...dependencies, log });
+      } catch (error) {
+        const message = error instanceof Error ? error.message : String(error);
+        log.fatal("failed to join the cluster", { error: message });
+        throw new StartRefused(message);
+      }
+    };
+  }
+  return null;
+}
+
+/** Runs the `afterRemoval` hooks. Call it after the removed member has closed its data directory. */
+export async function afterRemoval(
+  extensions: readonly Extension[],
+  config: ServerConfig,
+  logger: Logger,
+): Promise<void> {
+  for await (const { name, module, settings } of loadEnabled(extensions, config)) {
+    const log = logger.named(name);
+    try {
+      module.afterRemoval?.(settings, log);
+    } catch (error) {
+      log.error("extension failed", { source: "afterRemoval", error: String(error) });
+    }
+  }
+}
+
+async function* loadEnabled(extensions: readonly Extension[], config: ServerConfig) {
+  for (const extension of extensions) {
+    if (extension.hasMembershipHooks !== true) continue;
+    const settings = settingsOf(extension, config);
+    if (!extension.isEnabled(settings)) continue;
+    yield { name: extension.name, module: await extension.load(), settings };
+  }
+}
