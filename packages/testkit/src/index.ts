@@ -63,6 +63,7 @@ export {
   type WorkloadStep,
   workloadProfiles,
 } from "./history/workload.ts";
+export { type ConsulProcess, startConsul } from "./process/consul-process.ts";
 export {
   type ExitState,
   isHealthy,
@@ -70,6 +71,7 @@ export {
   MemberProcess,
   StartError,
 } from "./process/member-process.ts";
+export { PeerProcess } from "./process/peer-process.ts";
 export { freePorts } from "./process/ports.ts";
 export { findProgram, skipWithout } from "./process/programs.ts";
 export {

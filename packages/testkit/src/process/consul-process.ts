@@ -1,0 +1,41 @@
+/** A real Consul server in development mode, on loopback and without update checks. */
+
+import assert from "node:assert/strict";
+import { PeerProcess } from "./peer-process.ts";
+import { freePorts } from "./ports.ts";
+
+export interface ConsulProcess {
+  readonly process: PeerProcess;
+  readonly url: string;
+  readonly dnsPort: number;
+}
+
+/** Its node is named `127.0.0.1`, like the node of a local client of Kvorum's Consul API. */
+export async function startConsul(extraHcl = ""): Promise<ConsulProcess> {
+  const [http, dns, server, serf] = await freePorts(4);
+  const ports = `ports { http = ${http} dns = ${dns} server = ${server} serf_lan = ${serf} serf_wan = -1 grpc = -1 }`;
+  const process = new PeerProcess("consul", [
+    ...[
+      "agent",
+      "-dev",
+      "-node=127.0.0.1",
+      "-bind=127.0.0.1",
+      "-client=127.0.0.1",
+      "-log-level=err",
+    ],
+    `-hcl=disable_update_check = true connect { enabled = false } ${ports} ${extraHcl}`,
+  ]);
+  const url = `http://127.0.0.1:${http}`;
+  try {
+    await process.eventually(async () =>
+      assert.match(
+        await (await fetch(`${url}/v1/health/service/consul?passing`)).text(),
+        /serfHealth/,
+      ),
+    );
+  } catch (error) {
+    await process.stop();
+    throw error;
+  }
+  return { process, url, dnsPort: dns! };
+}
