@@ -1,0 +1,18 @@
+const NONE: ReadonlySet<never> = new Set();
+
+/** A map of sets that holds no empty set, for indexes of the catalog. */
+export class MultiMap<Value> {
+  readonly #sets = new Map<string, Set<Value>>();
+
+  get(key: string): ReadonlySet<Value> {
+    return this.#sets.get(key) ?? NONE;
+  }
+
+  update(key: string, value: Value, isPresent: boolean): void {
+    const set = this.#sets.get(key) ?? new Set<Value>();
+    if (isPresent) set.add(value);
+    else set.delete(value);
+    if (set.size > 0) this.#sets.set(key, set);
+    else this.#sets.delete(key);
+  }
+}

@@ -1,0 +1,33 @@
+/** Limits of the DNS server. docs/dns.md lists the ones that users can reach. */
+
+/** The size of a UDP response to a client without EDNS0 (RFC 1035, 4.2.1). */
+export const MIN_UDP_BYTES = 512;
+/** The largest UDP response. It avoids IP fragmentation on any IPv6 path. */
+export const MAX_UDP_BYTES = 1232;
+/** The largest message that the length prefix of TCP can describe. */
+export const MAX_TCP_BYTES = 65_535;
+/** A larger query is rejected with FORMERR before it is parsed. */
+export const MAX_QUERY_BYTES = 4096;
+/** Records in a query, besides the question: an SOA for IXFR, an OPT and a signature. */
+export const MAX_QUERY_RECORDS = 3;
+/** CNAME records that one response follows. */
+export const MAX_CNAME_HOPS = 8;
+
+/** UDP responses are dropped while this many bytes are waiting for the kernel. */
+export const MAX_UDP_QUEUE_BYTES = 1 << 20;
+/** The requested size of the kernel's receive buffer, which holds queries while the member is busy. */
+export const UDP_RECEIVE_BUFFER_BYTES = 4 << 20;
+
+/** A TCP connection is closed if it completes no query for this long. */
+export const TCP_IDLE_MS = 10_000;
+/** Above either limit, the connection that has been idle for the longest time is closed. */
+export const MAX_TCP_CONNECTIONS = 512;
+export const MAX_TCP_CONNECTIONS_PER_CLIENT = 128;
+
+/** Attempts to find a port that is free for both UDP and TCP, if the URL has port 0. */
+export const PORT_ATTEMPTS = 10;
+
+/** Client addresses whose result against --dns-allow is cached. A full cache is cleared. */
+export const MAX_CACHED_CLIENTS = 16_384;
+/** The keys below one SkyDNS name that a response draws from. No message can hold more records. */
+export const MAX_SKYDNS_ENTRIES = 4096;

@@ -1,0 +1,88 @@
+import { isIP } from "node:net";
+import type { ExtensionHost, ServerConfig } from "@kvorum/server/extension";
+import { counter, createMetrics, gauge } from "@kvorum/telemetry";
+import { sharedCatalog } from "../catalog/shared-catalog.ts";
+import { clientFilter } from "./client-filter.ts";
+import type { Flags } from "./flags.ts";
+import { Responder } from "./responder.ts";
+import { type DnsSettings, parseSettings } from "./settings.ts";
+import { SkydnsFeed } from "./skydns-feed.ts";
+import { listen } from "./transport/listen.ts";
+import { TcpConnections } from "./transport/tcp-listener.ts";
+import { CatalogIndex } from "./zones/catalog-index.ts";
+import { CatalogZone } from "./zones/catalog-zone.ts";
+import { addressOfReverseName } from "./zones/reverse-name.ts";
+import { SkydnsZone } from "./zones/skydns-zone.ts";
+
+// biome-ignore format: one line per metric
+const metricTable = {
+  responses: counter("kvorum_dns_responses_total", "DNS responses.", "protocol", "rcode"),
+  truncated: counter("kvorum_dns_truncated_total", "UDP responses with the TC bit set."),
+  dropped: counter("kvorum_dns_dropped_total", "DNS messages that got no response, and TCP connections that were rejected."),
+  connections: gauge("kvorum_dns_tcp_connections", "Open DNS connections."),
+  evicted: counter("kvorum_dns_tcp_evictions_total", "DNS connections that were closed because of a connection limit."),
+  unreadable: gauge("kvorum_dns_skydns_invalid_keys", "Keys in the SkyDNS zones whose values are ignored."),
+};
+
+export async function start(host: ExtensionHost<Flags>): Promise<void> {
+  const settings = parseSettings(host);
+  const metrics = createMetrics(host.metrics, metricTable);
+  const index = new CatalogIndex(sharedCatalog(host).view);
+  const apex = {
+    serverAddresses: serverAddresses(settings, host.config),
+    ttl: settings.ttlSeconds,
+    revision: () => host.replica.revision,
+  };
+  const domains = settings.domains.map((name) => new CatalogZone(index, { ...apex, name }));
+  const skydnsZones = settings.skydnsZones.map((name) => new SkydnsZone({ ...apex, name }));
+  const feeds = skydnsZones.map((zone) => new SkydnsFeed(host, zone));
+  for (const feed of feeds) host.run("follow a SkyDNS zone", () => feed.run());
+  metrics.unreadable.readFrom(() => feeds.reduce((sum, feed) => sum + feed.unreadable.size, 0));
+
+  const isAllowed = clientFilter(settings.allowed);
+  const { maxStaleMs } = settings;
+  const responder = new Responder({
+    zones: [...domains, ...skydnsZones],
+    reverse(labels) {
+      const address = addressOfReverseName(labels);
+      if (address === null) return null;
+      return index.view.isLoaded ? domains[0]!.reverse(address) : "SERVFAIL";
+    },
+    isAllowed,
+    isFresh: () => maxStaleMs === 0 || host.replica.leaderSilenceMs <= maxStaleMs,
+    random: Math.random,
+    onResponse(protocol, rcode, isTruncated) {
+      metrics.responses.child(protocol, rcode).increment();
+      if (isTruncated) metrics.truncated.increment();
+    },
+    onError: (error) => host.reportFailure("query", error),
+  });
+
+  const connections = new TcpConnections(() => metrics.evicted.increment());
+  metrics.connections.readFrom(() => connections.size);
+  for (const address of settings.addresses) {
+    const listener = await listen(address, {
+      responder,
+      connections,
+      isAllowed,
+      timers: host.timers,
+      runSliced: host.runSliced,
+      onDropped: () => metrics.dropped.increment(),
+    });
+    host.onStop(() => listener.close());
+    host.log.info("serving DNS", {
+      address: `${isIP(address.host) === 6 ? `[${address.host}]` : address.host}:${listener.port}`,
+      protocols: address.protocols,
+      zones: [...settings.domains, ...settings.skydnsZones],
+    });
+  }
+}
+
+/** The addresses of the name server. A wildcard listener has none, so the advertised ones are used. */
+function serverAddresses({ addresses }: DnsSettings, config: ServerConfig): string[] {
+  const specific = (hosts: readonly string[]): string[] => [
+    ...new Set(hosts.filter((host) => isIP(host) !== 0 && !/^[0.:]+$/.test(host))),
+  ];
+  const bound = specific(addresses.map(({ host }) => host));
+  return bound.length > 0 ? bound : specific(config.advertiseClientUrls.map((url) => url.hostname));
+}

@@ -1,0 +1,190 @@
+/** The names below one `--dns-domain`. docs/dns.md has the table of names. */
+
+import type { Datacenter, Instance } from "@kvorum/catalog";
+import {
+  addressHex,
+  addressRecord,
+  addressType,
+  type DnsRecord,
+  isLabel,
+  nameRecord,
+  normalizeName,
+  srvRecord,
+  txtRecord,
+} from "../wire/records.ts";
+import type { CatalogIndex, NodeEntry } from "./catalog-index.ts";
+import { type Endpoint, EndpointRecords } from "./endpoint-records.ts";
+import {
+  Apex,
+  type ApexOptions,
+  EMPTY_NON_TERMINAL,
+  type Lookup,
+  type RecordSets,
+  type Zone,
+} from "./zone.ts";
+
+const NAME_SERVER = "ns";
+const KINDS = ["service", "query", "node", "addr"];
+const ANY_TAG = "";
+
+interface ServiceRecords {
+  /** By tag in lower case. ANY_TAG has all endpoints. */
+  readonly endpoints: ReadonlyMap<string, readonly Endpoint[]>;
+  /** Built on first use. Only tags that exist are cached, so queries cannot make it grow. */
+  readonly sets: Map<string, RecordSets>;
+}
+
+export class CatalogZone implements Zone {
+  readonly apex: Apex;
+  readonly #index: CatalogIndex;
+  readonly #ttl: number;
+  readonly #services = new Map<string, ServiceRecords>();
+  /** Instances are immutable, so a change encodes only the instance that changed. */
+  readonly #endpoints = new WeakMap<Instance, Endpoint | null>();
+
+  constructor(index: CatalogIndex, options: Omit<ApexOptions, "nameServer">) {
+    this.apex = new Apex({ ...options, nameServer: NAME_SERVER });
+    this.#index = index;
+    this.#ttl = options.ttl;
+    index.onServiceChange((datacenter, service) =>
+      this.#services.delete(`${datacenter}/${service}`),
+    );
+  }
+
+  lookup(labels: readonly string[]): Lookup {
+    const { view } = this.#index;
+    if (!view.isLoaded) return "SERVFAIL";
+    if (labels.length === 0) return this.apex;
+    if (labels.length === 1 && labels[0] === NAME_SERVER) return this.apex.nameServer;
+    if (labels.length === 1 && labels[0] === "dc") return EMPTY_NON_TERMINAL;
+    const last = labels.at(-1)!;
+    if (KINDS.includes(last) || last.startsWith("_")) {
+      return this.#lookUpIn(view.datacenter(view.layout.datacenter)!, labels);
+    }
+    const withSuffix = last === "dc" ? view.datacenter(labels.at(-2)!) : null;
+    const datacenter = withSuffix ?? view.datacenter(last);
+    if (datacenter === null) return "NXDOMAIN";
+    if (!datacenter.isAvailable) return "SERVFAIL";
+    return this.#lookUpIn(datacenter, labels.slice(0, withSuffix === null ? -1 : -2));
+  }
+
+  /** Returns the PTR record of a known address, or null. */
+  reverse(address: string): RecordSets | null {
+    const name = this.#index.nameOfAddress(address);
+    if (name === null) return null;
+    return new Map([["PTR", [nameRecord("PTR", `${name}.${this.apex.name}`, this.#ttl)]]]);
+  }
+
+  #lookUpIn(datacenter: Datacenter, labels: readonly string[]): Lookup {
+    const kind = labels.at(-1);
+    if (kind === undefined) return EMPTY_NON_TERMINAL;
+    if (kind.startsWith("_")) return this.#rfc2782(datacenter.name, labels);
+    if (!KINDS.includes(kind) || labels.length > 3) return "NXDOMAIN";
+    if (labels.length === 1) return EMPTY_NON_TERMINAL;
+    const name = labels.at(-2)!;
+    const tag = labels.length === 3 ? labels[0]! : ANY_TAG;
+    if (kind === "service") {
+      if (name.startsWith("_")) return this.#rfc2782(datacenter.name, labels.slice(0, -1));
+      return this.#service(datacenter.name, name, tag) ?? "NXDOMAIN";
+    }
+    if (kind === "query") return datacenter.isLocal ? this.#failover(name, tag) : "NXDOMAIN";
+    if (tag !== ANY_TAG) return "NXDOMAIN";
+    if (kind === "addr") return this.#address(name);
+    const node = this.#index.node(datacenter.name, name);
+    return node === null ? "NXDOMAIN" : this.#node(node);
+  }
+
+  /** `_<service>._<tag>`, which has only SRV records. */
+  #rfc2782(datacenter: string, labels: readonly string[]): Lookup {
+    if (labels.length === 1) return EMPTY_NON_TERMINAL;
+    const [service = "", tag = ""] = labels;
+    if (labels.length > 2 || !service.startsWith("_") || tag === "_") return "NXDOMAIN";
+    const sets = this.#service(
+      datacenter,
+      service.slice(1),
+      tag === "_tcp" ? ANY_TAG : tag.slice(1),
+    );
+    return sets === null ? "NXDOMAIN" : new Map([["SRV", sets.get("SRV") ?? []]]);
+  }
+
+  /** A lapsed import may have instances, so the name cannot be declared absent while there is one. */
+  #failover(service: string, tag: string): Lookup {
+    let fallback: Lookup = "NXDOMAIN";
+    for (const { name, isAvailable } of this.#index.view.datacenters()) {
+      if (!isAvailable) fallback = "SERVFAIL";
+      const sets = isAvailable ? this.#service(name, service, tag) : null;
+      if (sets !== null) return sets;
+    }
+    return fallback;
+  }
+
+  #service(datacenter: string, service: string, tag: string): RecordSets | null {
+    const key = `${datacenter}/${service}`;
+    let records = this.#services.get(key);
+    if (records === undefined) {
+      const instances = this.#index.listed(datacenter, service);
+      if (instances.size === 0) return null;
+      records = { endpoints: this.#groupByTag(instances), sets: new Map() };
+      this.#services.set(key, records);
+    }
+    const endpoints = records.endpoints.get(tag);
+    if (endpoints === undefined) return null;
+    if (!records.sets.has(tag)) records.sets.set(tag, new EndpointRecords(endpoints));
+    return records.sets.get(tag)!;
+  }
+
+  #groupByTag(instances: Iterable<Instance>): Map<string, Endpoint[]> {
+    const groups = new Map<string, Endpoint[]>();
+    for (const instance of instances) {
+      if (!this.#endpoints.has(instance)) this.#endpoints.set(instance, this.#encode(instance));
+      const endpoint = this.#endpoints.get(instance);
+      if (!endpoint) continue;
+      for (const tag of [ANY_TAG, ...instance.tags.filter(isLabel)]) {
+        const group = groups.get(tag.toLowerCase());
+        if (group === undefined) groups.set(tag.toLowerCase(), [endpoint]);
+        else group.push(endpoint);
+      }
+    }
+    return groups;
+  }
+
+  /** Returns null if the host is neither an IP address nor a domain name. */
+  #encode({ datacenter, host, port, weight }: Instance): Endpoint | null {
+    const ttl = this.#ttl;
+    const srv = (target: string, glue: DnsRecord | null) =>
+      srvRecord({ priority: 1, weight, port, target }, ttl, glue);
+    const hostType = addressType(host);
+    if (hostType !== null) {
+      const hostRecord = addressRecord(host, ttl);
+      const hostKey = `${addressHex(hostRecord)}.addr.${datacenter}.${this.apex.name}`;
+      return { hostKey, hostType, hostRecord, port, srv: srv(hostKey, hostRecord) };
+    }
+    const hostKey = normalizeName(host);
+    if (hostKey === null) return null;
+    const hostRecord = nameRecord("CNAME", hostKey, ttl);
+    return { hostKey, hostType: "CNAME", hostRecord, port, srv: srv(hostKey, null) };
+  }
+
+  #address(hex: string): Lookup {
+    if (!/^(?:[\da-f]{8}|[\da-f]{32})$/.test(hex)) return "NXDOMAIN";
+    const address =
+      hex.length === 8 ? Buffer.from(hex, "hex").join(".") : hex.match(/.{4}/g)!.join(":");
+    return new Map([[addressType(address)!, [addressRecord(address, this.#ttl)]]]);
+  }
+
+  #node({ address, metadata }: NodeEntry): RecordSets {
+    const ttl = this.#ttl;
+    const type = addressType(address);
+    const alias = type === null ? normalizeName(address) : null;
+    return {
+      get(wanted) {
+        if (wanted === type) return [addressRecord(address, ttl)];
+        if (wanted === "CNAME" && alias !== null) return [nameRecord("CNAME", alias, ttl)];
+        if (wanted !== "TXT") return undefined;
+        return Object.entries(metadata).flatMap(
+          ([key, value]) => txtRecord(`${key}=${value}`, ttl) ?? [],
+        );
+      },
+    };
+  }
+}
