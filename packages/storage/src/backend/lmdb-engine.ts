@@ -20,7 +20,9 @@ import {
 } from "../limits.ts";
 import type { Batch } from "./batch.ts";
 import { type BucketName, bucketNames, putRevisionKey, TOMBSTONE_KEY_BYTES } from "./buckets.ts";
-import type { StoredPair } from "./merge.ts";
+import { RevisionCursor, type ScannedPair } from "./lmdb-cursor.ts";
+import { REVISIONS_TREE_NAME } from "./lmdb-format.ts";
+import { PagesFile } from "./lmdb-pages.ts";
 import type { RevisionRecords } from "./revision-records.ts";
 import { engineKey } from "./stored-value.ts";
 
@@ -59,6 +61,9 @@ export class LmdbEngine {
   readonly path: string;
   readonly #root: RootDatabase<Uint8Array, Uint8Array>;
   readonly #buckets: { readonly [bucket in BucketName]: Bytes };
+  /** Opened with the environment, because another file may take its path later. */
+  readonly #pages: PagesFile;
+  readonly #pageBytes: number;
   /** Scratch buffers for the two revision key formats, 17 and 18 bytes. */
   readonly #revisionKeys = [
     new Uint8Array(TOMBSTONE_KEY_BYTES - 1),
@@ -102,18 +107,17 @@ export class LmdbEngine {
     const buckets = {} as { [bucket in BucketName]: Bytes };
     const openBuckets = (): void => {
       for (const bucket of bucketNames) {
-        buckets[bucket] = this.#root.openDB<Uint8Array, Uint8Array>({
-          name: bucket,
-          ...(bucket === "key" ? REVISION_ENCODINGS : encodings),
-        });
+        buckets[bucket] = this.#root.openDB<Uint8Array, Uint8Array>({ name: bucket, ...encodings });
       }
     };
     // With a single transaction, a new file costs one sync instead of one per bucket.
     if (options.readOnly === true) openBuckets();
     else this.#root.transactionSync(openBuckets);
     this.#buckets = buckets;
-    const { free, lastTxnId } = buckets.meta.getStats() as EngineStats;
+    const { free, lastTxnId, pageSize } = buckets.meta.getStats() as EngineStats;
     this.#lacksFreeList = free.entryCount === 0 && lastTxnId > 1;
+    this.#pageBytes = pageSize;
+    this.#pages = new PagesFile(options.path);
   }
 
   /** The stored value; valid until the next call. */
@@ -122,27 +126,25 @@ export class LmdbEngine {
     key: Uint8Array,
     transaction: ReadTransaction | null,
   ): Uint8Array | undefined {
-    const database = this.#buckets[bucket];
-    const bytes =
-      transaction === null
-        ? database.getBinaryFast(key)
-        : (database as unknown as FastReader).getBinaryFast(key, { transaction });
-    // The package returns one shared buffer and overwrites its `length`, so create a plain view.
-    return bytes === undefined
-      ? undefined
-      : new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+    return getView(this.#buckets[bucket], key, transaction);
   }
 
   /**
    * Iterates in ascending order from the first stored key at or after `start`. Values are copies,
    * except in the `key` bucket, where scans read millions of them: those are views, valid until the
-   * next call.
+   * next call. The caller must call `return` on the iterator, and without `transaction` must do so
+   * before it yields to the event loop or renews reads.
    */
   pairs(
     bucket: BucketName,
     range: { start: Uint8Array; end: Uint8Array | null },
     transaction: ReadTransaction | null,
-  ): Iterator<StoredPair, unknown, undefined> {
+  ): Iterator<ScannedPair, unknown, undefined> {
+    if (bucket === "key") {
+      // This read begins the shared transaction if necessary, which pins the tree's pages.
+      const tree = getView(this.#root, REVISIONS_TREE_NAME, transaction)!;
+      return new RevisionCursor(this.#pages, { pageBytes: this.#pageBytes, tree, range });
+    }
     const iterable = this.#buckets[bucket].getRange({
       start: range.start.length > 0 ? range.start : FIRST_KEY,
       ...(range.end === null ? {} : { end: range.end }),
@@ -219,9 +221,11 @@ export class LmdbEngine {
     // The last commit may be another thread's.
     this.renewReads();
     const later = this.pairs("key", { start, end: null }, null);
-    if (later.next().done === true) return true;
-    later.return?.();
-    return false;
+    try {
+      return later.next().done === true;
+    } finally {
+      later.return?.();
+    }
   }
 
   #settled(written: Promise<unknown>): Promise<unknown> {
@@ -277,6 +281,7 @@ export class LmdbEngine {
     // the store has a new name, so each defragmentation or snapshot would leak about 100 kB.
     const databases = new Set<unknown>([this.#root, ...Object.values(this.#buckets)]);
     for (const [name, database] of allDbs) if (databases.has(database)) allDbs.delete(name);
+    this.#pages.close();
     return this.#root.close();
   }
 }
@@ -287,33 +292,21 @@ export class LmdbEngine {
  */
 const FIRST_KEY = new Uint8Array([0]);
 
-/**
- * Stores the same bytes as `binary`, but range reads take a third of the time: values are not
- * copied out of the package's read buffer, and keys are plain arrays. Decoders are missing from the
- * package's type declarations.
- */
-const REVISION_ENCODINGS = {
-  encoding: "binary",
-  decoderCopies: true,
-  decoder: {
-    decode: (bytes: Uint8Array, length: number) =>
-      new Uint8Array(bytes.buffer, bytes.byteOffset, length),
-  },
-  keyEncoder: {
-    writeKey: (key: Uint8Array, target: Uint8Array, start: number): number => {
-      target.set(key, start);
-      return start + key.length;
-    },
-    readKey: (source: Uint8Array, start: number, end: number): Uint8Array => {
-      const key = new Uint8Array(end - start);
-      for (let i = 0; i < key.length; i++) key[i] = source[start + i]!;
-      return key;
-    },
-  },
-} as const;
-
 interface FastReader {
   getBinaryFast(key: Uint8Array, options: { transaction: ReadTransaction }): Buffer | undefined;
+}
+
+function getView(
+  database: Bytes,
+  key: Uint8Array,
+  transaction: ReadTransaction | null,
+): Uint8Array | undefined {
+  const bytes =
+    transaction === null
+      ? database.getBinaryFast(key)
+      : (database as unknown as FastReader).getBinaryFast(key, { transaction });
+  // The package returns one shared buffer and overwrites its `length`, so create a plain view.
+  return bytes && new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
 const probeKey = new Uint8Array([0]);

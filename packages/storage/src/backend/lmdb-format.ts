@@ -38,6 +38,9 @@ export const SUBTREE = 0x02;
 export const FREE_LIST_OFFSET = 48;
 export const DIRECTORY_OFFSET = 96;
 
+/** The name of the `key` bucket in LMDB's directory of databases, where names are NUL-terminated. */
+export const REVISIONS_TREE_NAME: Uint8Array = Buffer.from("key\0");
+
 const META_BYTES = 160;
 const MAGIC = 0xbeefc0de;
 const VERSION = 2;

@@ -5,7 +5,7 @@
  * for the layout.
  */
 
-import { closeSync, openSync, readSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync } from "node:fs";
 import { EMPTY_BYTES } from "@kvorum/base";
 import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
 import { PAGES_BLOCK_BYTES, PAGES_BLOCKS, PAGES_BRANCHES } from "../limits.ts";
@@ -23,18 +23,25 @@ import {
 const MOST_PASSES = 64;
 
 /** A cached run of adjacent pages. */
-interface Block {
+export interface Block {
   number: number;
   readonly bytes: Uint8Array;
 }
 
 /** The file and a pool of page buffers, shared by all views on one thread. */
 export class PagesFile {
-  readonly #descriptor: number;
+  readonly path: string;
+  /** -1 after `close`, so that a late call fails instead of using another file's descriptor. */
+  #descriptor: number;
   readonly #free: Block[] = [];
 
   constructor(path: string) {
+    this.path = path;
     this.#descriptor = openSync(path, "r");
+  }
+
+  sizeBytes(): number {
+    return fstatSync(this.#descriptor).size;
   }
 
   /** Fills `target`, padding with zeros past the end of the file. */
@@ -52,7 +59,8 @@ export class PagesFile {
   }
 
   close(): void {
-    closeSync(this.#descriptor);
+    if (this.#descriptor >= 0) closeSync(this.#descriptor);
+    this.#descriptor = -1;
   }
 }
 
@@ -225,11 +233,11 @@ export class LmdbPages {
   }
 }
 
-function isPage(bytes: Uint8Array, start: number, page: number, kind: number): boolean {
+export function isPage(bytes: Uint8Array, start: number, page: number, kind: number): boolean {
   return readUint64(bytes, start) === page && readUint16(bytes, start + 18) === kind;
 }
 
-function childOf(branch: Uint8Array, node: number): number {
+export function childOf(branch: Uint8Array, node: number): number {
   return childPage(branch, nodeOffset(branch, 0, node));
 }
 
@@ -245,7 +253,7 @@ function hasKey(bytes: Uint8Array, start: number, node: number, key: Uint8Array)
 /**
  * Compares a node's key with `key`. Returns NaN, which is unordered, if the key is out of bounds.
  */
-function compareAt(bytes: Uint8Array, start: number, node: number, key: Uint8Array): number {
+export function compareAt(bytes: Uint8Array, start: number, node: number, key: Uint8Array): number {
   const at = nodeOffset(bytes, start, node);
   const length = readUint16(bytes, at + 6);
   const keyStart = at + NODE_HEADER_BYTES;
@@ -257,7 +265,12 @@ function compareAt(bytes: Uint8Array, start: number, node: number, key: Uint8Arr
 }
 
 /** Returns the last node whose key is at or before `key`, or -1 if there is none. */
-function lastUpTo(bytes: Uint8Array, start: number, nodesCount: number, key: Uint8Array): number {
+export function lastUpTo(
+  bytes: Uint8Array,
+  start: number,
+  nodesCount: number,
+  key: Uint8Array,
+): number {
   let low = 0;
   for (let high = nodesCount; low < high; ) {
     const middle = (low + high) >>> 1;

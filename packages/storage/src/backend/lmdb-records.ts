@@ -87,7 +87,7 @@ export class LmdbRecords {
             yield* sortedFrom(group, start);
             group = [];
           }
-          checkedContent(this.#file, bucket, pair.key, pair.value);
+          if (pair.isVerified !== true) checkedContent(this.#file, bucket, pair.key, pair.value);
           yield pair;
           continue;
         }
@@ -148,9 +148,11 @@ export class LmdbRecords {
   }
 
   #wholePair(bucket: BucketName, pair: StoredPair): StoredPair {
-    const key = isLongKey(pair.key) ? unwrapLongKey(pair.value).key : pair.key;
-    checkedContent(this.#file, bucket, key, pair.value);
-    return { key, value: pair.value };
+    // The pair is kept while the cursor moves on.
+    const value = Uint8Array.from(pair.value);
+    const key = isLongKey(pair.key) ? unwrapLongKey(value).key : pair.key;
+    checkedContent(this.#file, bucket, key, value);
+    return { key, value };
   }
 }
 

@@ -12,6 +12,7 @@ import { ENGINE_READERS } from "../limits.ts";
 import type { RecordCopies, RevisionsView } from "./backend-port.ts";
 import { putRevisionKey, REVISION_KEY_BYTES } from "./buckets.ts";
 import { CheckedCopies } from "./checked-copies.ts";
+import { REVISIONS_TREE_NAME } from "./lmdb-format.ts";
 import { LmdbPages, PagesFile } from "./lmdb-pages.ts";
 import { bucketSeeds, CHECKSUM_BYTES, checkedContent, readChecksum } from "./stored-value.ts";
 
@@ -20,9 +21,6 @@ type ReadTransaction = ReturnType<Database["useReadTransaction"]>;
 interface FastReader {
   getBinaryFast(key: Uint8Array, options: { transaction: ReadTransaction }): Buffer | undefined;
 }
-
-/** Tree names in LMDB's directory are NUL-terminated. */
-const TREE_NAME = Buffer.from("key\0");
 
 export class LmdbRevisions {
   readonly #path: string;
@@ -53,7 +51,10 @@ export class LmdbRevisions {
     const transaction = this.#revisions.useReadTransaction();
     const trees = new StoredValues(this.#root, transaction);
     const { pageSize } = this.#revisions.getStats() as { pageSize: number };
-    const pages = new LmdbPages(this.#file, { pageBytes: pageSize, tree: trees.get(TREE_NAME)! });
+    const pages = new LmdbPages(this.#file, {
+      pageBytes: pageSize,
+      tree: trees.get(REVISIONS_TREE_NAME)!,
+    });
     return new CommittedRevisions(
       this.#path,
       new StoredValues(this.#revisions, transaction),

@@ -1,0 +1,221 @@
+/**
+ * Scans the `key` bucket directly in the pages of an LMDB file. LMDB's cursor takes a native call per
+ * record, and so does a checksum; here both are paid once per page. See lmdb-format.ts for the layout.
+ */
+
+import { EMPTY_BYTES } from "@kvorum/base";
+import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
+import { PAGES_BLOCK_BYTES } from "../limits.ts";
+import type { ScanRange } from "./backend-port.ts";
+import { CheckedCopies } from "./checked-copies.ts";
+import {
+  BRANCH_PAGE,
+  LARGE_VALUE,
+  LEAF_PAGE,
+  NODE_HEADER_BYTES,
+  nodeOffset,
+  OVERFLOW_PAGE,
+  PAGE_HEADER_BYTES,
+  storeCorruption,
+} from "./lmdb-format.ts";
+import { type Block, childOf, compareAt, isPage, lastUpTo, type PagesFile } from "./lmdb-pages.ts";
+import type { StoredPair } from "./merge.ts";
+import { bucketSeeds, CHECKSUM_BYTES, readChecksum } from "./stored-value.ts";
+
+/** A record in its stored format. The value is valid until the cursor moves. */
+export interface ScannedPair extends StoredPair {
+  /** True if the checksum is known to match. Otherwise the caller must verify it. */
+  readonly isVerified?: boolean;
+}
+
+/** A branch page on the path from the root, and the index of the child on that path. */
+interface Level {
+  readonly block: Block;
+  nodesCount: number;
+  node: number;
+}
+
+const DONE = { done: true, value: undefined } as const;
+const MAX_DEPTH = 32;
+
+/** Valid while a read transaction pins the tree's pages. The caller must call `return`. */
+export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined> {
+  readonly #file: PagesFile;
+  readonly #pageBytes: number;
+  readonly #range: ScanRange;
+  readonly #depth: number;
+  /** The root page, until the first record is read. */
+  #root: number | null;
+  readonly #levels: Level[] = [];
+  readonly #checks = new CheckedCopies();
+  /** Adjacent leaves that were read together: `#leavesCount` pages from page `#firstLeaf` on. */
+  #leaves: Block | null;
+  #firstLeaf = 0;
+  #leavesCount = 0;
+  /** The current leaf's offset in `#leaves`, and its nodes that remain to be visited. */
+  #leafStart = 0;
+  #node = 0;
+  #nodesEnd = 0;
+  #isLastLeaf: boolean;
+  #isVerified = false;
+  #overflow: Uint8Array = EMPTY_BYTES;
+
+  /** `tree` is the tree's record in LMDB's directory of databases. */
+  constructor(file: PagesFile, options: { pageBytes: number; tree: Uint8Array; range: ScanRange }) {
+    this.#file = file;
+    this.#pageBytes = options.pageBytes;
+    this.#range = options.range;
+    this.#depth = readUint16(options.tree, 6);
+    this.#root = readUint64(options.tree, 40);
+    if (this.#depth > MAX_DEPTH) throw this.#corrupt(this.#root);
+    this.#isLastLeaf = this.#depth === 0;
+    this.#leaves = file.takeBlock();
+  }
+
+  /** @throws CorruptionError if a page is malformed. */
+  next(): IteratorResult<ScannedPair> {
+    while (this.#node >= this.#nodesEnd) if (this.#isLastLeaf || !this.#nextLeaf()) return DONE;
+    const { bytes } = this.#leaves!;
+    const at = nodeOffset(bytes, this.#leafStart, this.#node++);
+    const keyStart = at + NODE_HEADER_BYTES;
+    const key = new Uint8Array(readUint16(bytes, at + 6));
+    for (let i = 0; i < key.length; i++) key[i] = bytes[keyStart + i]!;
+    const start = keyStart + key.length;
+    const length = readUint32(bytes, at);
+    if ((readUint16(bytes, at + 4) & LARGE_VALUE) !== 0) {
+      const value = this.#readLargeValue(readUint64(bytes, start), length);
+      return { done: false, value: { key, value, isVerified: false } };
+    }
+    const value = bytes.subarray(start, start + length);
+    return { done: false, value: { key, value, isVerified: this.#isVerified } };
+  }
+
+  return(): IteratorResult<ScannedPair> {
+    if (this.#leaves !== null) {
+      this.#file.giveBack([this.#leaves, ...this.#levels.map((level) => level.block)]);
+    }
+    this.#leaves = null;
+    this.#nodesEnd = 0;
+    this.#isLastLeaf = true;
+    return DONE;
+  }
+
+  /** Returns false after the last leaf of the tree. */
+  #nextLeaf(): boolean {
+    const root = this.#root;
+    if (root !== null) {
+      this.#root = null;
+      this.#descend(0, root, this.#range.start);
+      return true;
+    }
+    for (let height = this.#levels.length - 1; height >= 0; height--) {
+      const level = this.#levels[height]!;
+      if (++level.node >= level.nodesCount) continue;
+      this.#descend(height + 1, childOf(level.block.bytes, level.node), null);
+      return true;
+    }
+    this.#isLastLeaf = true;
+    return false;
+  }
+
+  /** Opens the leaf under `top` that would contain `start`, or its first leaf if `start` is null. */
+  #descend(topHeight: number, top: number, start: Uint8Array | null): void {
+    let page = top;
+    for (let height = topHeight; height < this.#depth - 1; height++) {
+      this.#levels[height] ??= { block: this.#file.takeBlock(), nodesCount: 0, node: 0 };
+      const level = this.#levels[height]!;
+      const { bytes } = level.block;
+      this.#file.read(bytes.subarray(0, this.#pageBytes), page * this.#pageBytes);
+      level.nodesCount = this.#nodesCountOf(bytes, 0, page, BRANCH_PAGE);
+      // The first child holds all keys below the second child's.
+      level.node = start === null ? 0 : Math.max(0, lastUpTo(bytes, 0, level.nodesCount, start));
+      page = childOf(bytes, level.node);
+    }
+    this.#openLeaf(page, start);
+  }
+
+  #openLeaf(page: number, start: Uint8Array | null): void {
+    const { bytes } = this.#leaves!;
+    if (page < this.#firstLeaf || page >= this.#firstLeaf + this.#leavesCount)
+      this.#readLeaves(page);
+    const leafStart = (page - this.#firstLeaf) * this.#pageBytes;
+    const count = this.#nodesCountOf(bytes, leafStart, page, LEAF_PAGE);
+    const firstFrom = (key: Uint8Array): number => {
+      const node = lastUpTo(bytes, leafStart, count, key);
+      return node >= 0 && compareAt(bytes, leafStart, node, key) === 0 ? node : node + 1;
+    };
+    const { end } = this.#range;
+    this.#isLastLeaf = end !== null && compareAt(bytes, leafStart, count - 1, end) >= 0;
+    this.#leafStart = leafStart;
+    this.#node = start === null ? 0 : firstFrom(start);
+    this.#nodesEnd = this.#isLastLeaf ? firstFrom(end!) : count;
+    this.#verifyLeaf(page);
+  }
+
+  /** Reads a leaf and the siblings that follow it in the file, twice as many as the last time at most. */
+  #readLeaves(page: number): void {
+    const parent = this.#levels.at(-1);
+    const most = Math.min(Math.max(2, 2 * this.#leavesCount), PAGES_BLOCK_BYTES / this.#pageBytes);
+    let count = 1;
+    while (
+      parent !== undefined &&
+      count < most &&
+      parent.node + count < parent.nodesCount &&
+      childOf(parent.block.bytes, parent.node + count) === page + count
+    ) {
+      count++;
+    }
+    this.#firstLeaf = page;
+    this.#leavesCount = count;
+    const target = this.#leaves!.bytes.subarray(0, count * this.#pageBytes);
+    this.#file.read(target, page * this.#pageBytes);
+  }
+
+  /** LMDB fills a page from its end, so in reverse order the records are usually adjacent. */
+  #verifyLeaf(page: number): void {
+    const { bytes } = this.#leaves!;
+    const pageEnd = this.#leafStart + this.#pageBytes;
+    let areComplete = true;
+    for (let node = this.#nodesEnd - 1; node >= this.#node; node--) {
+      const at = nodeOffset(bytes, this.#leafStart, node);
+      const keyStart = at + NODE_HEADER_BYTES;
+      const isLarge = (readUint16(bytes, at + 4) & LARGE_VALUE) !== 0;
+      const length = isLarge ? 8 : readUint32(bytes, at);
+      const end = keyStart + readUint16(bytes, at + 6) + length;
+      if (keyStart > pageEnd || end > pageEnd) throw this.#corrupt(page);
+      if (length < CHECKSUM_BYTES) areComplete = false;
+      else if (!isLarge) {
+        const contentEnd = end - CHECKSUM_BYTES;
+        const checksum = readChecksum(bytes, contentEnd);
+        this.#checks.add(bytes, keyStart, contentEnd, bucketSeeds.key, checksum);
+      }
+    }
+    this.#isVerified = this.#checks.areRight() && areComplete;
+  }
+
+  #readLargeValue(page: number, length: number): Uint8Array {
+    const offset = page * this.#pageBytes;
+    const end = PAGE_HEADER_BYTES + length;
+    if (end > this.#overflow.length) {
+      if (offset + end > this.#file.sizeBytes()) throw this.#corrupt(page);
+      this.#overflow = new Uint8Array(end + (end >>> 2));
+    }
+    const bytes = this.#overflow.subarray(0, end);
+    this.#file.read(bytes, offset);
+    if (!isPage(bytes, 0, page, OVERFLOW_PAGE)) throw this.#corrupt(page);
+    return bytes.subarray(PAGE_HEADER_BYTES);
+  }
+
+  /** Checks the header of the page at `bytes[start...]` and returns its node count. */
+  #nodesCountOf(bytes: Uint8Array, start: number, page: number, kind: number): number {
+    const tableBytes = readUint16(bytes, start + 20);
+    const fits = tableBytes >= 2 && PAGE_HEADER_BYTES + tableBytes <= this.#pageBytes;
+    if (!fits || !isPage(bytes, start, page, kind)) throw this.#corrupt(page);
+    return tableBytes >>> 1;
+  }
+
+  #corrupt(page: number): Error {
+    const what = `invalid page ${page} in bucket key`;
+    return storeCorruption(this.#file.path, what, page * this.#pageBytes);
+  }
+}
