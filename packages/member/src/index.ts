@@ -26,7 +26,8 @@ export {
   SERVER_VERSION,
 } from "./common/member-options.ts";
 export type { FetchRequest, FetchResult, RecordReaders } from "./common/record-readers.ts";
-export { type ExportedDatabase, isExportFile } from "./disk/database-export.ts";
+export { isExportFile } from "./disk/database-export.ts";
+export type { StreamedDatabase } from "./disk/database-stream.ts";
 export { databaseSizeFields } from "./disk/defragmentation.ts";
 export { minLeaseTtlSeconds } from "./disk/disk.ts";
 export type { AppliedListener } from "./log/applied-log.ts";

@@ -3,7 +3,7 @@
 import type { BackgroundTasks } from "./background/background-tasks.ts";
 import type { ClusterDuties } from "./cluster/cluster-duties.ts";
 import type { MemberEnvironment } from "./common/member-options.ts";
-import { type ExportedDatabase, exportDatabase } from "./disk/database-export.ts";
+import { type StreamedDatabase, streamDatabase } from "./disk/database-stream.ts";
 import { defragment } from "./disk/defragmentation.ts";
 import type { Disk } from "./disk/disk.ts";
 import type { FileJobs } from "./disk/file-jobs.ts";
@@ -12,10 +12,10 @@ export interface Maintenance {
   /** Whether a write of this cost fits the quota. If not, proposes the NOSPACE alarm. */
   admitWrite(costBytes: number): boolean;
   /**
-   * Exports the store as a bbolt file, which the caller must close. Rejects with a StorageError if
-   * there is not enough disk space, and with the signal's reason if it is aborted.
+   * Opens the store as a stream in bbolt format, which the caller must close. Aborting the signal or
+   * stopping the member closes the stream.
    */
-  exportDatabase(signal?: AbortSignal): Promise<ExportedDatabase>;
+  exportDatabase(signal?: AbortSignal): Promise<StreamedDatabase>;
   /**
    * Defragments while serving requests. On failure, rejects with a RequestError and keeps the old
    * file.
@@ -49,11 +49,11 @@ export class StateMaintenance implements Maintenance {
     return false;
   }
 
-  exportDatabase(unwanted?: AbortSignal): Promise<ExportedDatabase> {
+  exportDatabase(unwanted?: AbortSignal): Promise<StreamedDatabase> {
     const { disk, files, world } = this.#options;
     return files.run((stopping) => {
       const signal = unwanted === undefined ? stopping : AbortSignal.any([stopping, unwanted]);
-      return exportDatabase(disk, { timers: world.timers, signal });
+      return streamDatabase(disk, { timers: world.timers, signal });
     });
   }
 

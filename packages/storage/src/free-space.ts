@@ -29,6 +29,11 @@ export function reservableBytes(
   return Math.floor((fileSystem.freeBytes?.(directory) ?? Number.POSITIVE_INFINITY) / 2);
 }
 
+/** Bytes by which a store of `sizeBytes` may grow while a long read keeps LMDB from reusing pages. */
+export function pinnedGrowthLimit(sizeBytes: number): number {
+  return Math.max(16 << 20, sizeBytes / 4);
+}
+
 /** @throws StorageError `write-failed` with ENOSPC */
 export function requireFreeSpace(
   fileSystem: Pick<FileSystem, "freeBytes">,

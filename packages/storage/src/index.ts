@@ -43,7 +43,8 @@ export {
 } from "./data-directory.ts";
 export { StorageError, type StorageErrorCode, systemCodeOf } from "./errors.ts";
 export type { FileStatus, FileSystem, OpenFile } from "./file-system.ts";
-export { requireFreeSpace } from "./free-space.ts";
+export { pinnedGrowthLimit, requireFreeSpace } from "./free-space.ts";
+export { BboltStream, exportBbolt } from "./import-export/bbolt-export.ts";
 export { BboltView } from "./import-export/bbolt-view.ts";
 export {
   type BackendEngine,
@@ -55,7 +56,6 @@ export {
   buildStore,
   databaseChecksums,
   differingBuckets,
-  exportBbolt,
   exportedBuckets,
   type ImportOptions,
   importBbolt,

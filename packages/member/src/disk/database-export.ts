@@ -1,8 +1,8 @@
 /**
- * Exports the store as a single file, for a follower that is too far behind or a client that saves
- * a snapshot. The export reflects the last commit, and the member keeps running. A bbolt file is
- * written incrementally next to the store; in LMDB format the store's file can usually be read
- * directly. The export's metadata comes from the same view as its data.
+ * Exports the store as a single file for followers that are too far behind; clients get a stream
+ * instead (database-stream.ts). The export reflects the last commit, and the member keeps running. A
+ * bbolt file is written incrementally next to the store; in LMDB format the store's file can usually
+ * be read directly. The export's metadata comes from the same view as its data.
  */
 
 import { basename, join } from "node:path";
@@ -83,12 +83,7 @@ async function writeDatabase(
   path: string,
   ports: { readonly timers: Timers; readonly signal?: AbortSignal },
 ): Promise<ExportedDatabase> {
-  const view = await new Promise<BackendView>((resolve, reject) => {
-    backend.flush((error) => {
-      if (error !== null) reject(error);
-      else resolve(backend.openView());
-    });
-  });
+  const view = await flushedView(backend);
   try {
     const sizeBytes = await exportBbolt({ ...ports, view, fileSystem, path });
     const file = fileSystem.open(path, "read");
@@ -136,7 +131,17 @@ export async function copyDatabase(
   }
 }
 
-function temporaryPath({ directory }: Disk): string {
+/** Commits, and opens a view that contains all applied entries. */
+export function flushedView(backend: Disk["backend"]): Promise<BackendView> {
+  return new Promise((resolve, reject) => {
+    backend.flush((error) => {
+      if (error !== null) reject(error);
+      else resolve(backend.openView());
+    });
+  });
+}
+
+export function temporaryPath({ directory }: Disk): string {
   return join(directory.snapDirectory, `${EXPORT_PREFIX}${++exportsCount}`);
 }
 
@@ -147,7 +152,7 @@ export function isExportFile(path: string): boolean {
 
 type Description = Pick<ExportedDatabase, "index" | "term" | "confState" | "membership">;
 
-function describe(view: BackendView): Description {
+export function describe(view: BackendView): Description {
   const term = view.get("meta", metaKeys.term)?.slice();
   const confState = view.get("meta", metaKeys.confState);
   assert(confState !== undefined, "the database holds no configuration");

@@ -2,7 +2,7 @@
 
 import { bytesToUtf8 } from "@kvorum/base";
 import type { CallContext } from "@kvorum/http2";
-import { type ExportedDatabase, type MemberStatus, minLeaseTtlSeconds } from "@kvorum/member";
+import { type MemberStatus, minLeaseTtlSeconds, type StreamedDatabase } from "@kvorum/member";
 import { authpb, type etcdserverpb, RequestError } from "@kvorum/proto";
 import type { KeyBrowser } from "@kvorum/store";
 import type { Identity } from "../auth/callers.ts";
@@ -144,9 +144,9 @@ export class ReplicaView {
 
   /**
    * Exports a consistent snapshot of the last applied state: a bbolt file and the v2 store. The
-   * caller must close it.
+   * caller must read it sequentially and close it. Aborting the signal also closes it.
    */
-  exportSnapshot(signal: AbortSignal): Promise<ExportedDatabase> {
+  exportSnapshot(signal: AbortSignal): Promise<StreamedDatabase> {
     return this.#member.replica.maintenance.exportDatabase(signal);
   }
 

@@ -1,14 +1,11 @@
 /** The Maintenance service of one member. docs/spec/api.md 7. */
 
-import { createHash } from "node:crypto";
-import { formatSize } from "@kvorum/base";
-import { type GrpcRoutes, type StreamCall, systemTimers, type UnaryCall } from "@kvorum/http2";
-import { isExportFile } from "@kvorum/member";
-import { etcdserverpb, GrpcStatus, RequestError } from "@kvorum/proto";
-import { StorageError } from "@kvorum/storage";
+import type { GrpcRoutes, UnaryCall } from "@kvorum/http2";
+import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
 import type { HealthState } from "./health.ts";
 import type { ServedMember } from "./served-member.ts";
+import { sendSnapshot } from "./snapshot-stream.ts";
 import {
   failCall,
   failStream,
@@ -21,11 +18,6 @@ import {
 } from "./unary.ts";
 
 const service = "/etcdserverpb.Maintenance";
-
-/** Database bytes per snapshot message, the same chunk size as in etcd. */
-const SNAPSHOT_BLOB_BYTES = 32_768;
-/** Yield to the event loop after sending this many bytes, even without backpressure. */
-const SNAPSHOT_TURN_BYTES = 8 * SNAPSHOT_BLOB_BYTES;
 
 /**
  * Runs a generator time-sliced, so that the member keeps working between slices. Returns a function
@@ -165,12 +157,7 @@ export function registerMaintenance(
       etcdserverpb.decodeSnapshotRequest(bytes);
       onceKnownStream(member, call, bytes, () => {
         member.callers.admin(call);
-        sendDatabase(member, call).catch((error: unknown) => {
-          // A failure of the member's own store affects more than this call.
-          const isExport = error instanceof StorageError && isExportFile(error.path);
-          if (isExport) giveUp(member, call, error);
-          else failStream(member, call, error);
-        });
+        sendSnapshot(member, call);
       });
     } catch (error) {
       failStream(member, call, error);
@@ -195,71 +182,6 @@ export function registerMaintenance(
     },
     maintenanceGate,
   );
-}
-
-/**
- * Streams the database in chunks, followed by its SHA-256 as a separate blob. Stops if the caller
- * disconnects.
- */
-async function sendDatabase(member: ServedMember, call: StreamCall): Promise<void> {
-  const gone = new AbortController();
-  let goOn = (): void => {};
-  call.onCancel(() => {
-    gone.abort(new RequestError("Canceled"));
-    goOn();
-  });
-  call.onDrain(() => goOn());
-  const hasCapacity = (): Promise<void> =>
-    new Promise((resolve) => {
-      goOn = resolve;
-    });
-  const database = await member.exportDatabase(gone.signal);
-  try {
-    const digest = createHash("sha256");
-    const version = member.versions.storage;
-    const startMs = performance.now();
-    const fields = {
-      "total-bytes": database.sizeBytes,
-      size: formatSize(database.sizeBytes),
-      "storage-version": version,
-    };
-    member.logger.info("sending database snapshot to client", fields);
-    for (let offset = 0; offset < database.sizeBytes && call.isOpen; ) {
-      const length = Math.min(SNAPSHOT_BLOB_BYTES, database.sizeBytes - offset);
-      const blob = database.read(offset, length);
-      offset += length;
-      digest.update(blob);
-      const remainingBytes = database.sizeBytes - offset;
-      const message = etcdserverpb.encodeSnapshotResponse({ remainingBytes, blob, version });
-      if (!call.send(message)) await hasCapacity();
-      else if (offset % SNAPSHOT_TURN_BYTES === 0) {
-        await new Promise<void>((resolve) => systemTimers.soon(resolve));
-      }
-      if (gone.signal.aborted) return;
-    }
-    const blob = digest.digest();
-    const omitsV2Data = member.store.keyspace.sizeBytes > 0;
-    if (omitsV2Data) {
-      member.logger.warn("the snapshot does not contain this member's v2 keys and accounts", {
-        remedy: "back them up with 'etcdctl backup --with-v3'",
-      });
-    }
-    call.send(etcdserverpb.encodeSnapshotResponse({ blob, version, omitsV2Data }));
-    call.end();
-    const took = `${(performance.now() - startMs).toFixed(3)}ms`;
-    member.logger.info("successfully sent database snapshot to client", { ...fields, took });
-  } finally {
-    database.close();
-  }
-}
-
-/**
- * Fails the call if the snapshot file cannot be written, for example on a full disk. The member
- * keeps serving.
- */
-function giveUp({ logger }: ServedMember, call: StreamCall, error: StorageError): void {
-  logger.error("failed to write a snapshot for a client", { error: error.message });
-  call.fail(GrpcStatus.Unknown, `etcdserver: failed to write the snapshot: ${error.message}`);
 }
 
 function alarmName(alarm: number): string {

@@ -4,7 +4,7 @@
  */
 
 import type { UnaryCall } from "@kvorum/http2";
-import type { ExportedDatabase, LargeReads, Leases, MemberStatus } from "@kvorum/member";
+import type { LargeReads, Leases, MemberStatus, StreamedDatabase } from "@kvorum/member";
 import type { etcdserverpb, RequestError, raftpb } from "@kvorum/proto";
 import type { Caller, ReconfigurationView, Store, StoreResponse } from "@kvorum/store";
 import type { Logger } from "@kvorum/telemetry";
@@ -116,7 +116,7 @@ export interface ServedMember {
    * Exports the store as a bbolt file, which the caller must close. Rejects with a StorageError if
    * the file cannot be written, or with the signal's reason if it is aborted.
    */
-  exportDatabase(signal: AbortSignal): Promise<ExportedDatabase>;
+  exportDatabase(signal: AbortSignal): Promise<StreamedDatabase>;
   /** Unix time. */
   readonly wallMs: number;
   status(): MemberStatus;

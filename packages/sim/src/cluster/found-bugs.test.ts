@@ -96,7 +96,13 @@ test("Member stops only when an export of its database has ended, which it does 
     cluster.start(a!);
     await scheduler.run(5000);
     const { member, life } = a!;
-    const { backend, directory, fileSystem } = member!.disk;
+    const { backend } = member!.disk;
+    const openView = backend.openView.bind(backend);
+    let hasOpenedView = false;
+    backend.openView = () => {
+      hasOpenedView = true;
+      return openView();
+    };
     for (let i = 0; i < 100_000; i++) backend.putRevision(1000 + i, 0, false, new Uint8Array(8));
     const outcomes: string[] = [];
     life!.process.deliver(() => {
@@ -105,9 +111,7 @@ test("Member stops only when an export of its database has ended, which it does 
         (error: Error) => outcomes.push(error.message),
       );
     });
-    const exports = (): string[] =>
-      fileSystem.list(directory.snapDirectory).filter((name) => name.startsWith("tmp-export"));
-    while (exports().length === 0) await scheduler.run(scheduler.nowMs + 0.1);
+    while (!hasOpenedView) await scheduler.run(scheduler.nowMs + 0.1);
     cluster.stop(a!, () => outcomes.push("stopped"));
     await scheduler.run(scheduler.nowMs + 5000);
     assert.deepEqual(outcomes, ["etcdserver: server stopped", "stopped"]);

@@ -34,12 +34,16 @@ test("scans of a fragmented tree return each range exactly, also through an olde
   const records = new Map<number, Uint8Array>();
   const expected = (from: number, to: number): Buffer =>
     Buffer.concat(
-      [...records].flatMap(([main, value]) => (main >= from && main < to ? [keyOf(main), value] : [])),
+      [...records].flatMap(([main, value]) =>
+        main >= from && main < to ? [keyOf(main), value] : [],
+      ),
     );
   assert.equal(scan(backend, WHOLE).length, 0);
   // Enough records for three levels, with empty values and values in overflow pages.
   for (let main = 1; main <= 6000; main++) {
-    const value = random.bytes(main % 500 === 0 ? 70_000 : random.below(main % 9 === 0 ? 3000 : 300));
+    const value = random.bytes(
+      main % 500 === 0 ? 70_000 : random.below(main % 9 === 0 ? 3000 : 300),
+    );
     records.set(main, value);
     backend.putRevision(main, 0, false, value);
     if (main === 3 || main % 1000 === 0) await flush(backend);

@@ -6,7 +6,7 @@
 import { assert } from "@kvorum/base";
 import { StorageError } from "../errors.ts";
 import type { OpenFile } from "../file-system.ts";
-import { hasCapacity } from "../free-space.ts";
+import { hasCapacity, pinnedGrowthLimit } from "../free-space.ts";
 import type { BuiltStore, StoreCopy } from "./backend-port.ts";
 import { engineFailure, isPageLeak } from "./engine-failure.ts";
 import type { LmdbCommits } from "./lmdb-commits.ts";
@@ -18,10 +18,6 @@ import type { OpenLmdbStore } from "./open-lmdb-store.ts";
  * If a smaller fraction of the file is in use, send a compact copy instead, disk space permitting.
  */
 const MIN_SHARE_IN_USE = 0.8;
-
-/** Free space that a copy of the live file may add to it: this share of its size, or the minimum. */
-const PINNED_GROWTH_SHARE = 1 / 4;
-const MIN_PINNED_GROWTH_BYTES = 16 << 20;
 
 /**
  * Keeps LMDB from reusing pages while the live file is read. The pin expires if that makes the file
@@ -37,7 +33,7 @@ class PagesPin {
     const { records } = store;
     const view = store.openView();
     const start = store.sizes().sizeBytes;
-    const maxGrowth = Math.max(MIN_PINNED_GROWTH_BYTES, start * PINNED_GROWTH_SHARE);
+    const maxGrowth = pinnedGrowthLimit(start);
     const check = (): void => {
       // After a defragmentation the pinned file no longer grows.
       if (store.records !== records || store.lifetime.isOver) return;

@@ -9,7 +9,8 @@ import { LmdbBackend } from "../backend/lmdb-backend.ts";
 import { MemoryBackend } from "../backend/memory-backend.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { temporaryDirectories } from "../testing/real-files.ts";
-import { buildStore, exportBbolt, importBbolt } from "./exchange.ts";
+import { exportBbolt } from "./bbolt-export.ts";
+import { buildStore, importBbolt } from "./exchange.ts";
 
 const freshDirectory = temporaryDirectories("exchange");
 const fileSystem = new NodeFileSystem();

@@ -1,7 +1,6 @@
 /**
- * Converts between Kvorum's store and bbolt files. Export serves `snapshot save`, peers, and
- * handing a directory back to a Go member. Import reads a Go member's `db`, a received database or
- * a saved snapshot. Both are time-sliced.
+ * Imports bbolt files: a Go member's `db`, a received database or a saved snapshot. The work is
+ * time-sliced. For the opposite direction, see bbolt-export.ts.
  *
  * An import builds a new store next to the current one and replaces it with a single rename, so a
  * crash leaves either the old store or the complete new one. The `kvorum` bucket is never exported,
@@ -10,13 +9,7 @@
 
 import { join } from "node:path";
 import { bytesToUtf8, equalBytes, type Timers, utf8ToBytes } from "@kvorum/base";
-import type {
-  Amendment,
-  Backend,
-  BackendView,
-  BuiltStore,
-  ImportResult,
-} from "../backend/backend-port.ts";
+import type { Amendment, Backend, BuiltStore, ImportResult } from "../backend/backend-port.ts";
 import {
   type BucketName,
   bucketNames,
@@ -28,22 +21,16 @@ import { LmdbBackend } from "../backend/lmdb-backend.ts";
 import { LMDB_FILE } from "../backend/lmdb-store-files.ts";
 import type { MemoryBackend } from "../backend/memory-backend.ts";
 import { metaKeys } from "../backend/meta-keys.ts";
-import { MAX_KEY_BYTES } from "../bbolt/page.ts";
 import { BboltReader } from "../bbolt/reader.ts";
 import { validateBbolt } from "../bbolt/validator.ts";
-import { BboltWriter } from "../bbolt/writer.ts";
 import { fastCrc32c } from "../checksum.ts";
-import { StorageError } from "../errors.ts";
 import type { FileSystem } from "../file-system.ts";
-import { exportedView } from "./exported-view.ts";
 
 /** The `tmp` prefix makes startup remove the leftovers of an interrupted import. */
 const IMPORT_DIRECTORY = "tmp-import";
 /** The work yields to the event loop when it reaches either limit. */
-const PAIRS_PER_SLICE = 500;
-const BYTES_PER_SLICE = 512 << 10;
-/** An export syncs after this many bytes, to keep the final sync short. */
-const BYTES_PER_SYNC = 16 << 20;
+export const PAIRS_PER_SLICE = 500;
+export const BYTES_PER_SLICE = 512 << 10;
 /** An import commits when it reaches either limit. */
 const PAIRS_PER_COMMIT = 10_000;
 const BYTES_PER_COMMIT = 16 << 20;
@@ -52,78 +39,6 @@ const BYTES_PER_COMMIT = 16 << 20;
 export const exportedBuckets: readonly BucketName[] = bucketNames.filter(
   (name) => name !== "kvorum",
 );
-
-/**
- * Writes the view, filtered by `exportedView`, to a bbolt file at `path` and syncs it. The file
- * must not exist. On failure the partial file is removed.
- * @returns the file size in bytes.
- */
-export async function exportBbolt(options: {
-  view: Pick<BackendView, "scan">;
-  fileSystem: FileSystem;
-  path: string;
-  timers: Timers;
-  /**
-   * Aborts the export at its next yield point. It then rejects with the abort reason and leaves no
-   * file.
-   */
-  signal?: AbortSignal | undefined;
-}): Promise<number> {
-  const { fileSystem, path } = options;
-  const view = exportedView(options.view);
-  const file = fileSystem.open(path, "create");
-  try {
-    const writer = new BboltWriter({ file });
-    for (const bucket of exportedBuckets) {
-      writer.beginBucket(utf8ToBytes(bucket));
-      let start: Uint8Array | null = new Uint8Array(0);
-      while (start !== null) {
-        let count = 0;
-        let bytes = 0;
-        let next: Uint8Array | null = null;
-        view.scan(bucket, { start, end: null }, (key, value) => {
-          if (count === PAIRS_PER_SLICE || bytes >= BYTES_PER_SLICE) {
-            next = key.slice();
-            return false;
-          }
-          count++;
-          bytes += value.length;
-          if (key.length > MAX_KEY_BYTES) throw tooLong(path, bucket, key);
-          writer.add(key, value);
-          return true;
-        });
-        start = next;
-        if (writer.unsyncedBytes > BYTES_PER_SYNC) await writer.sync();
-        else if (start !== null) await giveWay(options);
-      }
-      writer.endBucket();
-    }
-    const sizeBytes = await writer.finish();
-    options.signal?.throwIfAborted();
-    return sizeBytes;
-  } catch (error) {
-    fileSystem.remove(path);
-    throw error;
-  } finally {
-    file.close();
-  }
-}
-
-/**
- * User and role names can exceed bbolt's key size limit. Kvorum's store accepts them, but etcd
- * crashes.
- */
-function tooLong(path: string, bucket: BucketName, key: Uint8Array): StorageError {
-  const start = JSON.stringify(bytesToUtf8(key.subarray(0, 32)));
-  return new StorageError("unusable", {
-    action: "export the store to",
-    path,
-    cause: new Error(
-      `bucket ${bucket} has a key of ${key.length} bytes that begins with ${start}; ` +
-        `${MAX_KEY_BYTES} are possible`,
-    ),
-  });
-}
 
 /**
  * Imports the bbolt file at `path` as the store in `directory`, replacing any existing store. No

@@ -9,8 +9,8 @@ import { MemoryBackend } from "../backend/memory-backend.ts";
 import { BboltWriter } from "../bbolt/writer.ts";
 import { NodeFileSystem } from "../node-file-system.ts";
 import { temporaryDirectories } from "../testing/real-files.ts";
+import { exportBbolt } from "./bbolt-export.ts";
 import { lmdbEngine } from "./engine.ts";
-import { exportBbolt } from "./exchange.ts";
 import { finishTakeOver, takeOverDatabase } from "./take-over.ts";
 
 const freshDirectory = temporaryDirectories("take-over");

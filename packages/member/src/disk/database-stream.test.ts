@@ -1,0 +1,108 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { concatBytes, type Timers } from "@kvorum/base";
+import { StorageError } from "@kvorum/storage";
+import { SNAP_DIRECTORY, snapshotSite, soonTimers } from "../snapshots/testing/snapshot-fixture.ts";
+import { exportDatabase, isExportFile } from "./database-export.ts";
+import { streamDatabase } from "./database-stream.ts";
+
+/** A stream of a 2 MB store. `step` runs the timers that are due after the stream has opened. */
+async function fixture() {
+  const { disk, fileSystem, put } = snapshotSite();
+  const { backend } = disk;
+  put(1, "key", "value");
+  for (let i = 0; i < 2000; i++)
+    backend.putRevision(10 + i, 0, false, new Uint8Array(1000).fill(i));
+  const file = await exportDatabase(disk, { timers: soonTimers });
+  const expected = file.read(0, file.sizeBytes);
+  file.close();
+
+  const state = { openViews: 0, storeBytes: 0, isOpened: false };
+  Object.defineProperty(backend, "sizeBytes", { get: () => state.storeBytes });
+  const openView = backend.openView.bind(backend);
+  backend.openView = () => {
+    state.openViews = 1;
+    return { ...openView(), close: () => void (state.openViews = 0) };
+  };
+  const pending = new Set<() => void>();
+  const add = (callback: () => void) => {
+    pending.add(callback);
+    return { cancel: () => void pending.delete(callback) };
+  };
+  const timers: Timers = {
+    after: (_ms, callback) => add(callback),
+    soon: (callback) => (state.isOpened ? add(callback) : soonTimers.soon(callback)),
+  };
+  const step = (): void => {
+    const due = [...pending];
+    pending.clear();
+    for (const callback of due) callback();
+  };
+  const stopping = new AbortController();
+  const database = await streamDatabase(disk, { timers, signal: stopping.signal });
+  state.isOpened = true;
+  const chunks: Uint8Array[] = [];
+  let offset = 0;
+  const read = (length: number): void => {
+    chunks.push(database.read(offset, length));
+    offset += chunks.at(-1)!.length;
+  };
+  const assertComplete = (): void => {
+    read(expected.length);
+    assert.equal(Buffer.compare(concatBytes(chunks), expected), 0);
+  };
+  const files = () => fileSystem.list(SNAP_DIRECTORY);
+  return { database, fileSystem, put, state, pending, stopping, step, read, assertComplete, files };
+}
+
+test("streamDatabase() needs no disk space and omits later writes", async () => {
+  const { database, fileSystem, put, state, pending, step, read, assertComplete } = await fixture();
+  fileSystem.freeBytes = () => 0;
+  fileSystem.open = () => assert.fail("a file is opened");
+  read(5000);
+  put(2, "later", "value");
+  step();
+  assertComplete();
+  assert.equal(database.index, 1);
+  assert.deepEqual([state.openViews, pending.size], [0, 0]);
+  database.close();
+});
+
+test("streamDatabase() spools the remainder and closes its view if the store grows", async () => {
+  const { database, state, pending, step, read, assertComplete, files } = await fixture();
+  read(5000);
+  state.storeBytes = 17 << 20;
+  step();
+  assert.equal(files().length, 1);
+  // The reader overtakes the spooling, then falls behind again.
+  read(400_000);
+  step();
+  read(1000);
+  while (pending.size > 0) step();
+  assert.equal(state.openViews, 0);
+  assertComplete();
+  database.close();
+  assert.deepEqual(files(), []);
+});
+
+test("streamDatabase() fails and closes its view if the remainder does not fit on the disk", async () => {
+  const { fileSystem, state, step, read, files } = await fixture();
+  state.storeBytes = 17 << 20;
+  step();
+  fileSystem.freeBytes = () => 16 << 20;
+  step();
+  assert.deepEqual([state.openViews, files()], [0, []]);
+  assert.throws(
+    () => read(1),
+    (error) =>
+      error instanceof StorageError && error.systemCode === "ENOSPC" && isExportFile(error.path),
+  );
+});
+
+test("streamDatabase() closes its view when the signal aborts", async () => {
+  const { state, pending, stopping, read } = await fixture();
+  read(5000);
+  stopping.abort(new Error("stopped"));
+  assert.deepEqual([state.openViews, pending.size], [0, 0]);
+  assert.throws(() => read(1), /stopped/);
+});

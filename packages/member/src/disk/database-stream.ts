@@ -1,0 +1,159 @@
+/**
+ * Streams the store in bbolt format to one sequential reader, such as `etcdctl snapshot save`.
+ *
+ * The bytes are encoded on demand from a view of the store, so normally no disk space is needed. While
+ * the view is open, LMDB cannot reuse freed pages. If the store grows too much before the reader has
+ * finished, the unread remainder is therefore spooled to a temporary file and the view is closed. If
+ * the disk has no space for that file, the stream fails.
+ */
+
+import { assert, type TimerHandle, type Timers } from "@kvorum/base";
+import {
+  type BackendView,
+  BboltStream,
+  type OpenFile,
+  pinnedGrowthLimit,
+  requireFreeSpace,
+} from "@kvorum/storage";
+import { readKeyspaceImage } from "@kvorum/store";
+import { describe, type ExportedDatabase, flushedView, temporaryPath } from "./database-export.ts";
+import type { Disk } from "./disk.ts";
+
+export interface StreamedDatabase extends ExportedDatabase {
+  /**
+   * Returns the next bytes; `offset` must be the number of bytes read so far.
+   * @param target - receives the bytes instead of a new array. Must hold at least `length` bytes.
+   * @throws StorageError; CorruptionError; the signal's reason after an abort.
+   */
+  read(offset: number, length: number, target?: Uint8Array): Uint8Array;
+}
+
+const GROWTH_CHECK_MS = 200;
+/** Bytes spooled per event-loop iteration. */
+const SPOOL_SLICE_BYTES = 256 << 10;
+
+interface StreamPorts {
+  readonly timers: Timers;
+  /** Closes the stream, also after it has been opened. */
+  readonly signal: AbortSignal;
+}
+
+/** Commits first, so that all applied entries are included. The caller must close the result. */
+export async function streamDatabase(disk: Disk, ports: StreamPorts): Promise<StreamedDatabase> {
+  const view = await flushedView(disk.backend);
+  const startBytes = disk.backend.sizeBytes;
+  const path = temporaryPath(disk);
+  try {
+    const stream = await BboltStream.open({ ...ports, view, path });
+    const facts = { ...describe(view), keyspace: readKeyspaceImage(view) };
+    ports.signal.throwIfAborted();
+    const reader = new SpoolingReader({ ...ports, disk, view, stream, path, startBytes });
+    return {
+      ...facts,
+      sizeBytes: stream.sizeBytes,
+      read: (offset, length, target) =>
+        reader.read(offset, target?.subarray(0, length) ?? new Uint8Array(length)),
+      close: () => reader.close(new Error("the database stream is closed")),
+    };
+  } catch (error) {
+    view.close();
+    throw error;
+  }
+}
+
+interface ReaderOptions extends StreamPorts {
+  readonly disk: Disk;
+  readonly view: BackendView;
+  readonly stream: BboltStream;
+  /** The spool file, if one is needed. */
+  readonly path: string;
+  /** The store's size when the view was opened. */
+  readonly startBytes: number;
+}
+
+class SpoolingReader {
+  readonly #options: ReaderOptions;
+  /** Bytes returned to the caller, and bytes taken from the stream. The spool holds the difference. */
+  #readBytes = 0;
+  #takenBytes = 0;
+  /** `offset` is the stream position of the file's first byte. */
+  #spool: { readonly file: OpenFile; readonly offset: number } | null = null;
+  #timer: TimerHandle;
+  #closed: { readonly reason: unknown } | null = null;
+
+  constructor(options: ReaderOptions) {
+    this.#options = options;
+    this.#timer = this.#watchGrowth();
+    options.signal.addEventListener("abort", this.#onAbort);
+  }
+
+  read(offset: number, target: Uint8Array): Uint8Array {
+    if (this.#closed !== null) throw this.#closed.reason;
+    assert(offset === this.#readBytes, "a database stream is read out of order");
+    let count = Math.min(target.length, this.#takenBytes - offset);
+    if (count > 0) target.set(this.#spool!.file.read(offset - this.#spool!.offset, count));
+    count += this.#take(target.subarray(count));
+    this.#readBytes += count;
+    return target.subarray(0, count);
+  }
+
+  /** Later reads throw `reason`. */
+  close(reason: unknown): void {
+    if (this.#closed !== null) return;
+    this.#closed = { reason };
+    const { disk, path, signal, view } = this.#options;
+    this.#timer.cancel();
+    signal.removeEventListener("abort", this.#onAbort);
+    view.close();
+    if (this.#spool === null) return;
+    this.#spool.file.close();
+    disk.fileSystem.remove(path);
+  }
+
+  readonly #onAbort = (): void => this.close(this.#options.signal.reason);
+
+  #take(target: Uint8Array): number {
+    const { stream, view } = this.#options;
+    if (this.#takenBytes === stream.sizeBytes) return 0;
+    const count = stream.read(target);
+    this.#takenBytes += count;
+    if (this.#takenBytes === stream.sizeBytes) {
+      this.#timer.cancel();
+      view.close();
+    }
+    return count;
+  }
+
+  #watchGrowth(): TimerHandle {
+    const { disk, startBytes, timers } = this.#options;
+    return timers.after(GROWTH_CHECK_MS, () =>
+      this.#closeOnError(() => {
+        // After a defragmentation the store is smaller, but the view keeps the old file on the disk.
+        const change = Math.abs(disk.backend.sizeBytes - startBytes);
+        if (change <= pinnedGrowthLimit(startBytes)) this.#timer = this.#watchGrowth();
+        else this.#spoolSlice(new Uint8Array(SPOOL_SLICE_BYTES));
+      }),
+    );
+  }
+
+  #spoolSlice(buffer: Uint8Array): void {
+    const { disk, path, stream, timers } = this.#options;
+    const offset = this.#takenBytes;
+    // Checked for every slice, because other exports and the member use the same disk.
+    requireFreeSpace(disk.fileSystem, { path, sizeBytes: stream.sizeBytes - offset });
+    this.#spool ??= { file: disk.fileSystem.open(path, "create"), offset };
+    const count = this.#take(buffer);
+    this.#spool.file.write(offset - this.#spool.offset, buffer, count);
+    if (this.#takenBytes === stream.sizeBytes) return;
+    this.#timer = timers.soon(() => this.#closeOnError(() => this.#spoolSlice(buffer)));
+  }
+
+  /** The next `read` reports the error. */
+  #closeOnError(step: () => void): void {
+    try {
+      step();
+    } catch (error) {
+      this.close(error);
+    }
+  }
+}

@@ -1,0 +1,97 @@
+/** The Snapshot call of the Maintenance service. docs/spec/api.md 7. */
+
+import { createHash } from "node:crypto";
+import { concatBytes, formatSize } from "@kvorum/base";
+import { type StreamCall, systemTimers } from "@kvorum/http2";
+import { isExportFile } from "@kvorum/member";
+import { etcdserverpb, GrpcStatus, int64Size, RequestError, Writer } from "@kvorum/proto";
+import { StorageError } from "@kvorum/storage";
+import type { ServedMember } from "./served-member.ts";
+import { failStream } from "./unary.ts";
+
+/** Database bytes per snapshot message, the same chunk size as in etcd. */
+const BLOB_BYTES = 32_768;
+/** Yield to the event loop after sending this many bytes, even without backpressure. */
+const SLICE_BYTES = 8 * BLOB_BYTES;
+/** Tags of SnapshotResponse. */
+const REMAINING_BYTES = 0x10;
+const BLOB = 0x1a;
+
+/** Streams the database in chunks, followed by its SHA-256 as a separate blob. */
+export function sendSnapshot(member: ServedMember, call: StreamCall): void {
+  sendDatabase(member, call).catch((error: unknown) => {
+    if (error instanceof StorageError && isExportFile(error.path)) {
+      // Only the temporary file failed, for example on a full disk. The member keeps serving.
+      member.logger.error("failed to write a snapshot for a client", { error: error.message });
+      call.fail(GrpcStatus.Unknown, `etcdserver: failed to write the snapshot: ${error.message}`);
+    } else failStream(member, call, error);
+  });
+}
+
+async function sendDatabase(member: ServedMember, call: StreamCall): Promise<void> {
+  const canceled = new AbortController();
+  let resume = (): void => {};
+  call.onCancel(() => {
+    canceled.abort(new RequestError("Canceled"));
+    resume();
+  });
+  call.onDrain(() => resume());
+  const drained = (): Promise<void> =>
+    new Promise((resolve) => {
+      resume = resolve;
+    });
+  const database = await member.exportDatabase(canceled.signal);
+  try {
+    const { sizeBytes } = database;
+    const digest = createHash("sha256");
+    const version = member.versions.storage;
+    const startMs = performance.now();
+    const fields = {
+      "total-bytes": sizeBytes,
+      size: formatSize(sizeBytes),
+      "storage-version": version,
+    };
+    member.logger.info("sending database snapshot to client", fields);
+    // One buffer holds each blob and the fields after it. Allocating a message for each blob would
+    // trigger a full garbage collection every few dozen megabytes.
+    const tail = etcdserverpb.encodeSnapshotResponse({ version });
+    const buffer = concatBytes([new Uint8Array(BLOB_BYTES), tail]);
+    for (let offset = 0; offset < sizeBytes && call.isOpen; ) {
+      const length = Math.min(BLOB_BYTES, sizeBytes - offset);
+      const body = buffer.subarray(BLOB_BYTES - length);
+      digest.update(database.read(offset, length, body));
+      offset += length;
+      if (!call.sendJoined(fieldsBeforeBlob(sizeBytes - offset, length), body)) await drained();
+      else if (offset % SLICE_BYTES === 0) {
+        await new Promise<void>((resolve) => systemTimers.soon(resolve));
+      }
+      if (canceled.signal.aborted) return;
+    }
+    const blob = digest.digest();
+    const omitsV2Data = member.store.keyspace.sizeBytes > 0;
+    if (omitsV2Data) {
+      member.logger.warn("the snapshot does not contain this member's v2 keys and accounts", {
+        remedy: "back them up with 'etcdctl backup --with-v3'",
+      });
+    }
+    call.send(etcdserverpb.encodeSnapshotResponse({ blob, version, omitsV2Data }));
+    call.end();
+    const took = `${(performance.now() - startMs).toFixed(3)}ms`;
+    member.logger.info("successfully sent database snapshot to client", { ...fields, took });
+  } finally {
+    database.close();
+  }
+}
+
+/** Encodes a SnapshotResponse up to the first byte of its blob. */
+function fieldsBeforeBlob(remainingBytes: number, blobBytes: number): Uint8Array {
+  const remainingSize = remainingBytes === 0 ? 0 : 1 + int64Size(remainingBytes);
+  const writer = new Writer(remainingSize + 1 + int64Size(blobBytes));
+  if (remainingBytes > 0) {
+    writer.byte(REMAINING_BYTES);
+    writer.int64(remainingBytes);
+  }
+  writer.byte(BLOB);
+  writer.uint32(blobBytes);
+  return writer.finish();
+}

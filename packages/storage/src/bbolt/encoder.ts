@@ -1,0 +1,283 @@
+/**
+ * Encodes a bbolt file, the database format of Go members and Go tools, in one pass from sorted
+ * pairs (docs/spec/disk-format.md 5.7). Pages are packed full and produced in ID order, except for
+ * the two meta pages. Only the latest separators of each level stay in memory.
+ *
+ * As with etcd on Linux, no freelist is stored. There are no free pages.
+ */
+
+import { assert, compareBytes, concatBytes, EMPTY_BYTES } from "@kvorum/base";
+import {
+  BUCKET_ELEMENT,
+  BUCKET_HEADER_BYTES,
+  ELEMENT_BYTES,
+  encodeMeta,
+  MAX_KEY_BYTES,
+  MAX_PAGE_COUNT,
+  PAGE_HEADER_BYTES,
+  PageFlag,
+  putUint32,
+  writePageHeader,
+} from "./page.ts";
+
+const TXID = 2;
+const OUTPUT_BYTES = 256 << 10;
+/**
+ * Parent pages are written once this many pages of a level are pending, so that a large tree does
+ * not defer them all to the end.
+ */
+const WAITING_CHILDREN = 512;
+
+/** Receives consecutive pages and their offset in the file. `pages` is valid only during the call. */
+export type PageSink = (offset: number, pages: Uint8Array) => void;
+
+/** A written page and its smallest key. */
+interface Child {
+  readonly key: Uint8Array;
+  readonly id: number;
+}
+
+export class BboltEncoder {
+  readonly #sink: PageSink | null;
+  readonly #pageBytes: number;
+  #nextId = 2;
+  /** Buffer of complete pages not yet passed to the sink, starting at page `#outputId`. */
+  #output = new Uint8Array(OUTPUT_BYTES);
+  #outputBytes = 0;
+  #outputId = 2;
+  readonly #roots: { readonly name: Uint8Array; readonly value: Uint8Array }[] = [];
+  #name: Uint8Array | null = null;
+  #tree: Tree | null = null;
+
+  /** @param sink - null computes only the size and the meta pages, and copies no values. */
+  constructor(sink: PageSink | null, pageBytes = 4096) {
+    this.#sink = sink;
+    this.#pageBytes = pageBytes;
+  }
+
+  /** The size of the file so far, including the meta pages. */
+  get sizeBytes(): number {
+    return this.#nextId * this.#pageBytes;
+  }
+
+  /** Buckets may come in any order; each name once. */
+  beginBucket(name: Uint8Array): void {
+    assert(this.#tree === null, "a bucket begins inside another");
+    this.#name = name;
+    this.#tree = new Tree(0);
+  }
+
+  /** Copies a pair into the current bucket. Keys must ascend within a bucket. */
+  add(key: Uint8Array, value: Uint8Array): void {
+    this.#addElement(this.#tree!, key, value);
+  }
+
+  endBucket(): void {
+    const tree = this.#tree!;
+    let value: Uint8Array;
+    if (tree.levels.length === 0 && tree.leafBytes <= this.#pageBytes / 4) {
+      // In an inline bucket, the header is followed by a page image without an ID.
+      value = new Uint8Array(BUCKET_HEADER_BYTES + tree.leafBytes);
+      tree.writeLeaf(value.subarray(BUCKET_HEADER_BYTES), { id: 0, overflow: 0 });
+    } else {
+      value = new Uint8Array(BUCKET_HEADER_BYTES);
+      const rootId = this.#finishTree(tree);
+      putUint32(value, 0, rootId >>> 0);
+      putUint32(value, 4, Math.floor(rootId / 0x1_0000_0000));
+    }
+    this.#roots.push({ name: this.#name!, value });
+    this.#tree = null;
+  }
+
+  /** Passes the remaining pages to the sink. Returns the meta pages, which belong at offset 0. */
+  end(): Uint8Array {
+    assert(this.#tree === null, "the file ends inside a bucket");
+    const root = new Tree(BUCKET_ELEMENT);
+    for (const { name, value } of this.#roots.sort((a, b) => compareBytes(a.name, b.name))) {
+      this.#addElement(root, name, value);
+    }
+    const rootId = this.#finishTree(root);
+    this.#flush();
+    const meta = {
+      pageBytes: this.#pageBytes,
+      rootId,
+      freelistId: null,
+      highWaterMark: this.#nextId,
+    };
+    return concatBytes([
+      encodeMeta(0, { ...meta, txid: TXID }),
+      encodeMeta(1, { ...meta, txid: TXID - 1 }),
+    ]);
+  }
+
+  #addElement(tree: Tree, key: Uint8Array, value: Uint8Array): void {
+    if (key.length === 0 || key.length > MAX_KEY_BYTES)
+      assert(false, `a key of ${key.length} bytes`);
+    const bytes = ELEMENT_BYTES + key.length + value.length;
+    const isFull = tree.leafBytes + bytes > this.#pageBytes || tree.count >= MAX_PAGE_COUNT;
+    if (isFull && tree.count > 0) this.#writeLeafPage(tree);
+    tree.add(key, value, this.#sink !== null);
+  }
+
+  #writeLeafPage(tree: Tree): void {
+    const { id, page, overflow } = this.#allocate(tree.leafBytes);
+    if (this.#sink !== null) tree.writeLeaf(page, { id, overflow });
+    this.#addChild(tree, 0, { key: tree.takeFirstKey(), id });
+  }
+
+  #addChild(tree: Tree, height: number, child: Child): void {
+    const level = (tree.levels[height] ??= []);
+    if (level.push(child) % WAITING_CHILDREN !== 0) return;
+    const groups = this.#groups(level);
+    // Keep the last group pending, because it may not be full.
+    tree.levels[height] = groups.pop()!;
+    for (const group of groups) this.#addChild(tree, height + 1, this.#writeBranchPage(group));
+  }
+
+  /** Writes the remaining leaf and branch pages and returns the root's ID. */
+  #finishTree(tree: Tree): number {
+    if (tree.count > 0 || tree.levels.length === 0) this.#writeLeafPage(tree);
+    for (let height = 0; ; height++) {
+      const level = tree.levels[height]!;
+      // A level that already has parent pages always has at least two pages pending.
+      if (level.length === 1) return level[0]!.id;
+      for (const group of this.#groups(level)) {
+        this.#addChild(tree, height + 1, this.#writeBranchPage(group));
+      }
+    }
+  }
+
+  /** Packs children into pages of at least two each. */
+  #groups(children: readonly Child[]): Child[][] {
+    const groups: Child[][] = [];
+    let group: Child[] = [];
+    let bytes = PAGE_HEADER_BYTES;
+    for (const child of children) {
+      const more = ELEMENT_BYTES + child.key.length;
+      if (group.length >= 2 && (bytes + more > this.#pageBytes || group.length >= MAX_PAGE_COUNT)) {
+        groups.push(group);
+        group = [];
+        bytes = PAGE_HEADER_BYTES;
+      }
+      group.push(child);
+      bytes += more;
+    }
+    const last = groups[groups.length - 1];
+    if (group.length === 1 && last !== undefined) {
+      if (last.length > 2) group.unshift(last.pop()!);
+      else {
+        last.push(...group);
+        return groups;
+      }
+    }
+    groups.push(group);
+    return groups;
+  }
+
+  #writeBranchPage(children: readonly Child[]): Child {
+    let bytes = PAGE_HEADER_BYTES;
+    for (const { key } of children) bytes += ELEMENT_BYTES + key.length;
+    const { id, page, overflow } = this.#allocate(bytes);
+    writePageHeader(page, 0, { id, flags: PageFlag.branch, count: children.length, overflow });
+    let data = PAGE_HEADER_BYTES + children.length * ELEMENT_BYTES;
+    children.forEach(({ key, id: childId }, i) => {
+      const at = PAGE_HEADER_BYTES + i * ELEMENT_BYTES;
+      putUint32(page, at, data - at);
+      putUint32(page, at + 4, key.length);
+      putUint32(page, at + 8, childId >>> 0);
+      putUint32(page, at + 12, Math.floor(childId / 0x1_0000_0000));
+      page.set(key, data);
+      data += key.length;
+    });
+    return { key: children[0]!.key, id };
+  }
+
+  /** Allocates a page. The caller must write its first `bytes` before the next allocation. */
+  #allocate(bytes: number): { id: number; page: Uint8Array; overflow: number } {
+    const slots = Math.ceil(bytes / this.#pageBytes);
+    const length = slots * this.#pageBytes;
+    if (this.#outputBytes + length > this.#output.length) this.#flush();
+    if (length > this.#output.length) this.#output = new Uint8Array(length);
+    const page = this.#output.subarray(this.#outputBytes, this.#outputBytes + length);
+    page.fill(0, bytes);
+    this.#outputBytes += length;
+    const id = this.#nextId;
+    this.#nextId += slots;
+    return { id, page, overflow: slots - 1 };
+  }
+
+  #flush(): void {
+    if (this.#outputBytes === 0) return;
+    this.#sink?.(this.#outputId * this.#pageBytes, this.#output.subarray(0, this.#outputBytes));
+    this.#outputId = this.#nextId;
+    this.#outputBytes = 0;
+  }
+}
+
+/**
+ * A tree under construction: the current leaf, and the written pages that have no parent yet, by
+ * level from the leaves up.
+ */
+class Tree {
+  readonly levels: Child[][] = [];
+  /** The number of elements in the current leaf. */
+  count = 0;
+  readonly #flags: number;
+  /** The leaf's keys and values as they will appear in the page. Reused for every leaf. */
+  #data = new Uint8Array(0);
+  #dataBytes = 0;
+  /** Each element's key length and value length. */
+  readonly #lengths: number[] = [];
+  #lastKey: Uint8Array = EMPTY_BYTES;
+
+  /** @param flags - of every leaf element. */
+  constructor(flags: number) {
+    this.#flags = flags;
+  }
+
+  get leafBytes(): number {
+    return PAGE_HEADER_BYTES + this.count * ELEMENT_BYTES + this.#dataBytes;
+  }
+
+  add(key: Uint8Array, value: Uint8Array, copiesValue: boolean): void {
+    assert(compareBytes(this.#lastKey, key) < 0, "keys do not ascend within a bucket");
+    if (this.#lastKey.length !== key.length) this.#lastKey = new Uint8Array(key.length);
+    const start = this.#dataBytes;
+    this.#dataBytes += key.length + value.length;
+    if (this.#dataBytes > this.#data.length) {
+      const larger = new Uint8Array(2 * this.#dataBytes);
+      larger.set(this.#data.subarray(0, start));
+      this.#data = larger;
+    }
+    const data = this.#data;
+    const lastKey = this.#lastKey;
+    for (let i = 0; i < key.length; i++) data[start + i] = lastKey[i] = key[i]!;
+    if (copiesValue) data.set(value, start + key.length);
+    this.#lengths[2 * this.count] = key.length;
+    this.#lengths[2 * this.count++ + 1] = value.length;
+  }
+
+  writeLeaf(page: Uint8Array, { id, overflow }: { id: number; overflow: number }): void {
+    const { count } = this;
+    writePageHeader(page, 0, { id, flags: PageFlag.leaf, count, overflow });
+    let data = PAGE_HEADER_BYTES + count * ELEMENT_BYTES;
+    page.set(this.#data.subarray(0, this.#dataBytes), data);
+    for (let i = 0; i < count; i++) {
+      const keyBytes = this.#lengths[2 * i]!;
+      const valueBytes = this.#lengths[2 * i + 1]!;
+      const element = PAGE_HEADER_BYTES + i * ELEMENT_BYTES;
+      putUint32(page, element, this.#flags);
+      putUint32(page, element + 4, data - element);
+      putUint32(page, element + 8, keyBytes);
+      putUint32(page, element + 12, valueBytes);
+      data += keyBytes + valueBytes;
+    }
+  }
+
+  /** Starts a new leaf and returns the first key of the previous one. */
+  takeFirstKey(): Uint8Array {
+    const key = this.#data.slice(0, this.count === 0 ? 0 : this.#lengths[0]);
+    this.count = this.#dataBytes = 0;
+    return key;
+  }
+}

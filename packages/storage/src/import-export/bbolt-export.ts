@@ -1,0 +1,167 @@
+/**
+ * Exports a store in bbolt format, as a file or as a stream. Both are time-sliced and produce the
+ * same bytes. The `kvorum` bucket is never exported.
+ */
+
+import { assert, bytesToUtf8, EMPTY_BYTES, type Timers, utf8ToBytes } from "@kvorum/base";
+import type { BackendView } from "../backend/backend-port.ts";
+import type { BucketName } from "../backend/buckets.ts";
+import { BboltEncoder } from "../bbolt/encoder.ts";
+import { MAX_KEY_BYTES } from "../bbolt/page.ts";
+import { BboltWriter } from "../bbolt/writer.ts";
+import { StorageError } from "../errors.ts";
+import type { FileSystem } from "../file-system.ts";
+import { BYTES_PER_SLICE, exportedBuckets, giveWay, PAIRS_PER_SLICE } from "./exchange.ts";
+import { exportedView } from "./exported-view.ts";
+
+/** An export syncs after this many bytes, to keep the final sync short. */
+const BYTES_PER_SYNC = 16 << 20;
+
+interface ExportOptions {
+  readonly view: Pick<BackendView, "scan">;
+  /** The file to create. A stream uses it only in error messages. */
+  readonly path: string;
+  readonly timers: Timers;
+  /** Aborts the export at its next yield point. It then rejects with the abort reason. */
+  readonly signal?: AbortSignal | undefined;
+}
+
+/**
+ * Writes the view, filtered by `exportedView`, to a bbolt file at `path` and syncs it. The file
+ * must not exist. On failure the partial file is removed.
+ * @returns the file size in bytes.
+ */
+export async function exportBbolt(
+  options: ExportOptions & { readonly fileSystem: FileSystem },
+): Promise<number> {
+  const { fileSystem, path } = options;
+  const file = fileSystem.open(path, "create");
+  try {
+    const writer = new BboltWriter({ file });
+    for (const _ of addBuckets(writer, options)) {
+      if (writer.unsyncedBytes > BYTES_PER_SYNC) await writer.sync();
+      await giveWay(options);
+    }
+    const sizeBytes = await writer.finish();
+    options.signal?.throwIfAborted();
+    return sizeBytes;
+  } catch (error) {
+    fileSystem.remove(path);
+    throw error;
+  } finally {
+    file.close();
+  }
+}
+
+/**
+ * The bytes of `exportBbolt`, produced on demand. A bbolt file starts with its size and the position
+ * of its root, so `open` reads the view once to compute the layout, and `read` reads it again. The
+ * view must stay open until the last byte has been read.
+ */
+export class BboltStream {
+  readonly sizeBytes: number;
+  readonly #encoder: BboltEncoder;
+  readonly #slices: Iterator<void, void>;
+  /** Encoded bytes that have not been read: `#buffer[#start..#end]`. */
+  #buffer: Uint8Array;
+  #start = 0;
+  #end: number;
+  #isEncoded = false;
+
+  private constructor(options: ExportOptions, metaPages: Uint8Array, sizeBytes: number) {
+    this.sizeBytes = sizeBytes;
+    this.#buffer = metaPages;
+    this.#end = metaPages.length;
+    this.#encoder = new BboltEncoder((_offset, pages) => this.#append(pages));
+    this.#slices = addBuckets(this.#encoder, options);
+  }
+
+  /** Rejects with a CorruptionError if a record is corrupt, so that none of the store is sent. */
+  static async open(options: ExportOptions): Promise<BboltStream> {
+    const layout = new BboltEncoder(null);
+    for (const _ of addBuckets(layout, options)) await giveWay(options);
+    options.signal?.throwIfAborted();
+    const metaPages = layout.end();
+    return new BboltStream(options, metaPages, layout.sizeBytes);
+  }
+
+  /** Fills `target` with the next bytes and returns their count, which is smaller only at the end. */
+  read(target: Uint8Array): number {
+    let count = 0;
+    while (count < target.length) {
+      if (this.#start === this.#end && !this.#encodeMore()) break;
+      const end = Math.min(this.#end, this.#start + target.length - count);
+      target.set(this.#buffer.subarray(this.#start, end), count);
+      count += end - this.#start;
+      this.#start = end;
+    }
+    return count;
+  }
+
+  /** Encodes one slice, which may complete no page. Returns false if none was left. */
+  #encodeMore(): boolean {
+    if (this.#isEncoded) return false;
+    this.#start = this.#end = 0;
+    if (this.#slices.next().done === true) {
+      this.#isEncoded = true;
+      this.#encoder.end();
+      assert(this.#encoder.sizeBytes === this.sizeBytes, "the view changed during its export");
+    }
+    return true;
+  }
+
+  #append(pages: Uint8Array): void {
+    const end = this.#end + pages.length;
+    if (end > this.#buffer.length) {
+      const larger = new Uint8Array(2 * end);
+      larger.set(this.#buffer.subarray(0, this.#end));
+      this.#buffer = larger;
+    }
+    this.#buffer.set(pages, this.#end);
+    this.#end = end;
+  }
+}
+
+/** Adds all exported buckets to the encoder. Yields after each slice of a large bucket. */
+function* addBuckets(encoder: BboltEncoder, options: ExportOptions): Generator<void, void> {
+  const view = exportedView(options.view);
+  for (const bucket of exportedBuckets) {
+    encoder.beginBucket(utf8ToBytes(bucket));
+    let start: Uint8Array | null = EMPTY_BYTES;
+    while (start !== null) {
+      let count = 0;
+      let bytes = 0;
+      let next: Uint8Array | null = null;
+      view.scan(bucket, { start, end: null }, (key, value) => {
+        if (count === PAIRS_PER_SLICE || bytes >= BYTES_PER_SLICE) {
+          next = key.slice();
+          return false;
+        }
+        count++;
+        bytes += value.length;
+        if (key.length > MAX_KEY_BYTES) throw tooLong(options.path, bucket, key);
+        encoder.add(key, value);
+        return true;
+      });
+      start = next;
+      if (start !== null) yield;
+    }
+    encoder.endBucket();
+  }
+}
+
+/**
+ * User and role names can exceed bbolt's key size limit. Kvorum's store accepts them, but etcd
+ * crashes.
+ */
+function tooLong(path: string, bucket: BucketName, key: Uint8Array): StorageError {
+  const start = JSON.stringify(bytesToUtf8(key.subarray(0, 32)));
+  return new StorageError("unusable", {
+    action: "export the store to",
+    path,
+    cause: new Error(
+      `bucket ${bucket} has a key of ${key.length} bytes that begins with ${start}; ` +
+        `${MAX_KEY_BYTES} are possible`,
+    ),
+  });
+}
