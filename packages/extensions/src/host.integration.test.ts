@@ -233,3 +233,27 @@ test("exportSnapshot returns the applied state with the v2 store", async (t) => 
   assert.equal(snapshot.index, host.replica.applied.index);
   assert.ok(snapshot.keyspace !== null && snapshot.keyspace.index > 0);
 });
+
+test("an admin call exchanges JSON, reports errors and requires the root role", async (t) => {
+  const { etcd, host } = await startWithHost(t, (given) =>
+    given.serveAdminCall("/kvorum.Probe/Echo", (request) => {
+      if (request === null) throw new Error("nothing to echo");
+      return { request };
+    }),
+  );
+  const method = {
+    path: "/kvorum.Probe/Echo",
+    kind: "write",
+    encode: ({ json }: { json?: string | undefined }) => Buffer.from(json ?? ""),
+    decode: (bytes: Uint8Array) => Buffer.from(bytes).toString(),
+  } as const;
+  const echo = (client: typeof etcd, json: string) => client.client.unary(method, { json });
+  assert.equal(await echo(etcd, "[1]"), '{"request":[1]}');
+  await assert.rejects(echo(etcd, "null"), { description: "nothing to echo" });
+  await assert.rejects(echo(etcd, "{"), { status: GrpcStatus.FailedPrecondition });
+  await enableAuth(etcd);
+  await assert.rejects(echo(etcd, "1"), { code: "UserEmpty" });
+  const system = localClient(host, "system");
+  t.after(() => system.close());
+  assert.equal(await echo(system, "1"), '{"request":1}');
+});

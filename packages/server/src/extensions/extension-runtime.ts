@@ -26,6 +26,7 @@ import {
   type LocalCallOrigin,
   type LocalStream,
 } from "../services/local-call.ts";
+import { registerAdminCall } from "./admin-calls.ts";
 import { CallRequest } from "./call-request.ts";
 import type {
   Extension,
@@ -63,6 +64,8 @@ interface Attached {
   readonly peerRequests: PeerRequests;
 }
 
+type Registration = (member: GrpcMember, routes: GrpcRoutes) => void;
+
 export class ExtensionRuntime {
   readonly status: StatusExchange = new StatusExchange();
   /** The checks that extensions add to /readyz. */
@@ -71,7 +74,7 @@ export class ExtensionRuntime {
   readonly #chain = new InterceptorChain();
   readonly #supervisors: Supervisor[] = [];
   /** Registrations that wait for the member to open. */
-  readonly #onAttach: ((member: GrpcMember) => void)[] = [];
+  readonly #onAttach: Registration[] = [];
   readonly #stopping = new AbortController();
   /** The extension that opened each local call. */
   readonly #apis = new WeakMap<Peer, string>();
@@ -124,6 +127,7 @@ export class ExtensionRuntime {
     passwords: Passwords,
     peerRequests: PeerRequests,
   ): GrpcRoutes {
+    for (const register of this.#onAttach) register(member, serviceRoutes);
     const intercept = (call: CallContext) => {
       const api = this.#apis.get(call.peer) ?? (call instanceof GatewayCall ? "gateway" : "grpc");
       const interception = new Interception();
@@ -132,7 +136,6 @@ export class ExtensionRuntime {
     };
     const routes = this.#chain.isEmpty ? serviceRoutes : interceptRoutes(serviceRoutes, intercept);
     const replica = new ReplicaView(member, passwords, (caller) => originOf(member, caller));
-    for (const register of this.#onAttach) register(member);
     this.#attached = { member, routes, replica, peerRequests };
     return routes;
   }
@@ -181,8 +184,8 @@ export class ExtensionRuntime {
       return this.#attached;
     };
     const provided = (topic: string) => this.#provided.get(topic) ?? [];
-    const onAttach = (register: (member: GrpcMember) => void): void => {
-      assert(this.#attached === null, `extension ${name} subscribed to the log after startup`);
+    const onAttach = (register: Registration): void => {
+      assert(this.#attached === null, `extension ${name} registered a handler after startup`);
       this.#onAttach.push(register);
     };
     return {
@@ -203,6 +206,8 @@ export class ExtensionRuntime {
         assert(this.#attached === null, `extension ${name} added an interceptor after startup`);
         this.#chain.add(interceptor, (error) => supervisor.report("interceptor", error));
       },
+      serveAdminCall: (path, handler) =>
+        onAttach((member, routes) => registerAdminCall(routes, member, path, handler)),
       onApplied: (listener) =>
         onAttach(({ replica }) =>
           replica.appliedLog.listen((entry, outcome, isAutomatic) => {

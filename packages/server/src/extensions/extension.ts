@@ -17,6 +17,7 @@ import type { ServerUrl } from "../config/server-url.ts";
 import type { HttpExchange } from "../http/exchange.ts";
 import type { RouteOptions } from "../http/route-table.ts";
 import type { LocalStream } from "../services/local-call.ts";
+import type { AdminCallHandler } from "./admin-calls.ts";
 import type { Interceptor } from "./interceptor.ts";
 import type { LocalCaller, ReplicaView } from "./replica-view.ts";
 import type { MemberReport } from "./status-exchange.ts";
@@ -78,6 +79,11 @@ export interface ExtensionHost<Flags extends FlagTable = FlagTable>
    * port. Await it in `start`, so that an unusable URL prevents startup.
    */
   serveHttpOn(urls: readonly ServerUrl[], handler: ExtensionHttpHandler): Promise<void>;
+  /**
+   * Serves a unary gRPC method with JSON messages, such as `/kvorum.Backup/Status`. While auth is
+   * on, it requires the root role. Call it in `start`.
+   */
+  serveAdminCall(path: string, handler: AdminCallHandler): void;
   /**
    * Adds an interceptor for every client request: gRPC, the gateway, v2 and extensions.
    * `needsPhases` makes the member time each Raft entry, for `SettledProposal.phases`.

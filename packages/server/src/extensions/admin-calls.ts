@@ -1,0 +1,40 @@
+/**
+ * gRPC methods through which `kvorum` commands reach an extension. Unlike the plain API, they are
+ * always available, and work with etcdctl's connection flags. The messages are JSON.
+ */
+
+import { bytesToUtf8, GrpcStatus, utf8ToBytes } from "@kvorum/base";
+import type { GrpcRoutes } from "@kvorum/http2";
+import type { ServedMember } from "../services/served-member.ts";
+import { learnerGate, unary } from "../services/unary.ts";
+
+/** `request` comes from a client, so validate it. An error's message is sent to the client. */
+export type AdminCallHandler = (request: unknown) => object | Promise<object>;
+
+export function registerAdminCall(
+  routes: GrpcRoutes,
+  member: ServedMember,
+  path: string,
+  handler: AdminCallHandler,
+): void {
+  const respond = async (json: string) =>
+    utf8ToBytes(JSON.stringify(await handler(JSON.parse(json))));
+  unary(
+    routes,
+    member,
+    path,
+    bytesToUtf8,
+    (json, call) => {
+      member.callers.admin(call);
+      respond(json).then(
+        (response) => call.respond(response),
+        (error: unknown) =>
+          call.fail(
+            GrpcStatus.FailedPrecondition,
+            error instanceof Error ? error.message : `${error}`,
+          ),
+      );
+    },
+    learnerGate,
+  );
+}
