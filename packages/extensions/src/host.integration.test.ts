@@ -151,8 +151,9 @@ test("an observer receives the user, both messages and the phases of the proposa
 
 test("a rejected request has no effect", async (t) => {
   const { etcd, url } = await startWithHost(t, ({ intercept }) =>
-    intercept(({ method, reject }) => {
-      if (/Put$|^PUT/.test(method)) reject(GrpcStatus.PermissionDenied, "read-only");
+    intercept((request) => {
+      if (/Put$|^PUT/.test(request.method))
+        request.reject(GrpcStatus.PermissionDenied, "read-only");
       return undefined;
     }),
   );

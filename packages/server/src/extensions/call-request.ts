@@ -3,30 +3,30 @@
 import type { CallContext, Peer } from "@kvorum/http2";
 import type { Callers, Principal } from "../auth/callers.ts";
 import type { InterceptedRequest } from "./interceptor.ts";
+import type { Interception } from "./interceptor-chain.ts";
 
 export class CallRequest implements InterceptedRequest {
   readonly api: string;
   readonly method: string;
   readonly target = "";
   readonly peer: Peer;
-  readonly reject: InterceptedRequest["reject"];
+  readonly #interception: Interception;
   readonly #callers: Callers;
   readonly #call: CallContext;
   #credentials: Pick<CallContext, "metadata" | "peer">;
 
-  constructor(
-    api: string,
-    call: CallContext,
-    callers: Callers,
-    reject: InterceptedRequest["reject"],
-  ) {
+  constructor(api: string, call: CallContext, callers: Callers, interception: Interception) {
     this.api = api;
     this.method = call.path;
     this.peer = call.peer;
-    this.reject = reject;
+    this.#interception = interception;
     this.#callers = callers;
     this.#call = call;
     this.#credentials = call;
+  }
+
+  reject(status: number, message: string): void {
+    this.#interception.reject(status, message);
   }
 
   header(name: string): string | undefined {

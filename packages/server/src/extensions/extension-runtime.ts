@@ -112,11 +112,13 @@ export class ExtensionRuntime {
   proposalHooks(): Pick<MemberEnvironment, "entryTimes" | "wrapWaiter"> {
     if (this.#chain.isEmpty) return {};
     const entryTimes = this.#needsPhases ? new EntryTimes() : undefined;
-    const appliedIndex = () => this.#attached?.member.store.appliedIndex ?? 0;
+    const applied = {
+      times: entryTimes,
+      index: () => this.#attached?.member.store.appliedIndex ?? 0,
+    };
     return {
       ...(entryTimes === undefined ? {} : { entryTimes }),
-      wrapWaiter: (call, waiter, nowMs) =>
-        observeProposal(call, waiter, nowMs, entryTimes, appliedIndex),
+      wrapWaiter: (call, waiter, nowMs) => observeProposal(call, waiter, nowMs, applied),
     };
   }
 
@@ -131,7 +133,7 @@ export class ExtensionRuntime {
     const intercept = (call: CallContext) => {
       const api = this.#apis.get(call.peer) ?? (call instanceof GatewayCall ? "gateway" : "grpc");
       const interception = new Interception();
-      const request = new CallRequest(api, call, member.callers, interception.reject);
+      const request = new CallRequest(api, call, member.callers, interception);
       return this.#chain.run(request, interception) ? interception : null;
     };
     const routes = this.#chain.isEmpty ? serviceRoutes : interceptRoutes(serviceRoutes, intercept);

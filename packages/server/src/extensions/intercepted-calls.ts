@@ -13,7 +13,8 @@ import {
   type UnaryCall,
 } from "@kvorum/http2";
 import type { EntryTimes, Waiter } from "@kvorum/member";
-import { GrpcStatus } from "@kvorum/proto";
+import { GrpcStatus, type RequestError } from "@kvorum/proto";
+import type { ApplyOutcome } from "@kvorum/store";
 import { InnerCall } from "../services/local-calls.ts";
 import type { Interception } from "./interceptor-chain.ts";
 
@@ -59,32 +60,67 @@ export function interceptRoutes(
   return intercepted;
 }
 
+/** What the waiters of observed calls need to know about the entry that is being applied. */
+export interface AppliedEntry {
+  readonly index: () => number;
+  readonly times: EntryTimes | undefined;
+}
+
 /** Wraps the waiter of a proposal so that the observers of `call`, if any, learn its outcome. */
 export function observeProposal(
   call: CallContext,
   waiter: Waiter,
   proposedMs: number,
-  times: EntryTimes | undefined,
-  appliedIndex: () => number,
+  applied: AppliedEntry,
 ): Waiter {
   const outer = call instanceof InnerCall ? call.outer : call;
   if (!(outer instanceof ObservedCall)) return waiter;
-  const { interception } = outer;
-  return {
-    get isWanted() {
-      return waiter.isWanted ?? true;
-    },
-    settled(outcome) {
-      const error = outcome.error?.message ?? null;
-      const phases = times?.current() ?? null;
-      interception.proposalSettled({ proposedMs, phases, index: appliedIndex(), error });
-      waiter.settled(outcome);
-    },
-    failed(error) {
-      interception.proposalSettled({ proposedMs, phases: null, index: 0, error: error.message });
-      waiter.failed(error);
-    },
-  };
+  return new ObservedWaiter(outer.interception, waiter, proposedMs, applied);
+}
+
+class ObservedWaiter implements Waiter {
+  readonly #interception: Interception;
+  readonly #waiter: Waiter;
+  readonly #proposedMs: number;
+  readonly #applied: AppliedEntry;
+
+  constructor(
+    interception: Interception,
+    waiter: Waiter,
+    proposedMs: number,
+    applied: AppliedEntry,
+  ) {
+    this.#interception = interception;
+    this.#waiter = waiter;
+    this.#proposedMs = proposedMs;
+    this.#applied = applied;
+  }
+
+  get isWanted(): boolean {
+    return this.#waiter.isWanted ?? true;
+  }
+
+  settled(outcome: ApplyOutcome): void {
+    this.#interception.proposalSettled({
+      proposedMs: this.#proposedMs,
+      phases: this.#applied.times?.current() ?? null,
+      index: this.#applied.index(),
+      revision: outcome.response?.revision ?? 0,
+      error: outcome.error?.message ?? null,
+    });
+    this.#waiter.settled(outcome);
+  }
+
+  failed(error: RequestError): void {
+    this.#interception.proposalSettled({
+      proposedMs: this.#proposedMs,
+      phases: null,
+      index: 0,
+      revision: 0,
+      error: error.message,
+    });
+    this.#waiter.failed(error);
+  }
 }
 
 abstract class ObservedCall<Call extends UnaryCall | StreamCall> implements CallContext {

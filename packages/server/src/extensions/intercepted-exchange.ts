@@ -27,7 +27,7 @@ export function interceptHandler(
       peer: { address: exchange.remoteAddress, tlsCommonName: exchange.tlsCommonName },
       header: (name: string) => exchange.header(name),
       principal: () => (isDecided ? principalOf(observed) : null),
-      reject: interception.reject,
+      reject: (status: number, message: string) => interception.reject(status, message),
     };
     if (!chain.run(request, interception)) {
       handler(exchange, path, query);

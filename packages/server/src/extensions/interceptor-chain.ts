@@ -24,61 +24,85 @@ export class InterceptorChain {
 
   /**
    * Returns false if no interceptor observes or rejects the request.
-   * @param request - its `reject` must be that of `interception`.
+   * @param request - its `reject` must call that of `interception`.
    */
   run(request: InterceptedRequest, interception: Interception): boolean {
     for (const { interceptor, onError } of this.#entries) {
       try {
         const observer = interceptor(request);
-        if (observer !== undefined) interception.observers.push({ observer, onError });
+        if (observer !== undefined) interception.add(observer, onError);
       } catch (error) {
         onError(error);
       }
       if (interception.rejection !== null) return true;
     }
-    return interception.observers.length > 0;
+    return interception.isObserved;
   }
 }
 
-/** The result of the interceptors for one request. Forwards events to their observers. */
+/** A linked list, because most requests have one observer and an array would cost more. */
+interface Link {
+  readonly observer: RequestObserver;
+  readonly onError: OnError;
+  readonly next: Link | null;
+}
+
+type Event<A, B> = (observer: RequestObserver, a: A, b: B) => void;
+
+// Constants, so that reporting an event allocates no closure.
+const received: Event<Uint8Array, null> = (observer, message) => observer.received?.(message);
+const sent: Event<Uint8Array, Uint8Array> = (observer, head, body) => observer.sent?.(head, body);
+const settled: Event<SettledProposal, null> = (observer, one) => observer.proposalSettled?.(one);
+const started: Event<number, null> = (observer, status) => observer.responseStarted?.(status);
+const finished: Event<RequestOutcome, null> = (observer, outcome) => observer.finished?.(outcome);
+
+/** The result of the interceptors for one request. Forwards events to their observers, last first. */
 export class Interception {
-  readonly observers: { readonly observer: RequestObserver; readonly onError: OnError }[] = [];
   rejection: RequestOutcome | null = null;
+  #observers: Link | null = null;
   #isFinished = false;
 
-  readonly reject = (status: number, message: string): void => {
+  get isObserved(): boolean {
+    return this.#observers !== null;
+  }
+
+  add(observer: RequestObserver, onError: OnError): void {
+    this.#observers = { observer, onError, next: this.#observers };
+  }
+
+  reject(status: number, message: string): void {
     this.rejection = { status, message };
-  };
+  }
 
   received(message: Uint8Array): void {
-    this.#notify((observer) => observer.received?.(message));
+    this.#notify(received, message, null);
   }
 
   sent(head: Uint8Array, body: Uint8Array): void {
-    this.#notify((observer) => observer.sent?.(head, body));
+    this.#notify(sent, head, body);
   }
 
   proposalSettled(proposal: SettledProposal): void {
-    this.#notify((observer) => observer.proposalSettled?.(proposal));
+    this.#notify(settled, proposal, null);
   }
 
   responseStarted(httpStatus: number): void {
-    this.#notify((observer) => observer.responseStarted?.(httpStatus));
+    this.#notify(started, httpStatus, null);
   }
 
   /** Only the first call has an effect. */
   finished(outcome: RequestOutcome): void {
     if (this.#isFinished) return;
     this.#isFinished = true;
-    this.#notify((observer) => observer.finished?.(outcome));
+    this.#notify(finished, outcome, null);
   }
 
-  #notify(event: (observer: RequestObserver) => void): void {
-    for (const { observer, onError } of this.observers) {
+  #notify<A, B>(event: Event<A, B>, a: A, b: B): void {
+    for (let link = this.#observers; link !== null; link = link.next) {
       try {
-        event(observer);
+        event(link.observer, a, b);
       } catch (error) {
-        onError(error);
+        link.onError(error);
       }
     }
   }

@@ -27,7 +27,7 @@ export interface InterceptedRequest {
    * HTTP status. Call it in the interceptor, which skips later interceptors, or in `received` of a
    * gRPC call, which closes the call before its handler sees the message.
    */
-  readonly reject: (status: number, message: string) => void;
+  reject(status: number, message: string): void;
 }
 
 /** Byte arrays are valid only during the callback. */
@@ -54,6 +54,8 @@ export interface SettledProposal {
   readonly phases: EntryPhases | null;
   /** The Raft index of the applied entry, or 0 if it was rejected earlier or timed out. */
   readonly index: number;
+  /** The revision in the response, or 0 if there is none. */
+  readonly revision: number;
   readonly error: string | null;
 }
 

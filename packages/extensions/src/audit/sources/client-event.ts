@@ -14,7 +14,8 @@ export function clientEvent(
   const event = new AuditEvent(request.api, method, verb, isRoutine);
   event.principal = request.principal();
   event.remote = request.peer.address;
-  event.agent = request.header("user-agent") ?? request.header("grpcgateway-user-agent") ?? "";
+  const agentHeader = request.api === "gateway" ? "grpcgateway-user-agent" : "user-agent";
+  event.agent = request.header(agentHeader) ?? "";
   return event;
 }
 

@@ -29,7 +29,8 @@ function failedPut(status: number, message: string, isApplied = false): AuditEve
     },
   )!;
   observer.received!(new Uint8Array(0));
-  if (isApplied) observer.proposalSettled!({ proposedMs: 0, phases: null, index: 5, error: null });
+  if (isApplied)
+    observer.proposalSettled!({ proposedMs: 0, phases: null, index: 5, revision: 2, error: null });
   observer.finished!({ status, message });
   return events[0]!;
 }

@@ -14,11 +14,12 @@ import { clientEvent, UNAVAILABLE_MESSAGE } from "./client-event.ts";
 import { type MethodSpec, methodSpec, setRange } from "./v3-requests.ts";
 import { ignoreDecodeError, readResponse, setError, setWatchError } from "./v3-results.ts";
 
-/** The responses of these methods are not read: they are streams, or contain a token. */
+/** The responses of these methods are not read: they are streams, contain a token or add nothing. */
 const UNREAD_RESPONSES = new Set([
   "Authenticate",
   "LeaseKeepAlive",
   "Observe",
+  "Put",
   "RangeStream",
   "Snapshot",
 ]);
@@ -89,7 +90,8 @@ class CallObserver implements RequestObserver {
     if (this.#isRejected) this.#request.reject(GrpcStatus.Unavailable, UNAVAILABLE_MESSAGE);
   }
 
-  proposalSettled({ index, error }: SettledProposal): void {
+  proposalSettled({ index, revision, error }: SettledProposal): void {
+    if (revision > 0) this.#event.revision = revision;
     if (index > 0) this.#event.index = index;
     this.#isApplied = error === null;
   }
