@@ -25,7 +25,8 @@ export function memberProbe(member: GrpcMember): MemberProbe {
     storageVersion: () => member.versions.storage || null,
     alarms: () => store.alarms.list(0).map(({ alarm }) => alarmKinds[alarm] ?? "UNKNOWN"),
     hasLeader: () => member.hasLeader,
-    isLearner: () => member.isLearner,
+    // A joining member does not know its role until it has applied the entry that added it.
+    isLearner: () => member.isLearner || store.members.get(member.id) === undefined,
     isAuthEnabled: () => store.auth.isEnabled,
     read: (consistency) =>
       new Promise((resolve, reject) => {
