@@ -1,8 +1,10 @@
 /** The subcommands of `kvorum`. Each `command.ts` is loaded at startup and imports no implementation. */
 
 import { badArguments, type Command } from "@kvorum/command-line";
+import { memberCommand } from "./member/command.ts";
 
 const commands: readonly Command[] = [
+  memberCommand,
   launched("etcd", "Runs a member"),
   launched("etcdctl", "Sends requests to a cluster"),
   launched("etcdutl", "Works on data directories and snapshots offline"),

@@ -1,3 +1,4 @@
+export { isServerAbsent } from "./absence.ts";
 export {
   HttpClient,
   type HttpRequest,

@@ -1,7 +1,8 @@
 /** TCP checks that run before the member has bound its ports. */
 
 import { once } from "node:events";
-import { connect, createServer } from "node:net";
+import { createServer } from "node:net";
+import { isServerAbsent } from "@kvorum/net";
 import type { FirstStartHost } from "@kvorum/server/extension";
 import type { Flags } from "./flags.ts";
 import { JoinError } from "./join-error.ts";
@@ -31,28 +32,10 @@ export async function checkPortsAreFree({ config }: FirstStartHost<Flags>): Prom
   }
 }
 
-/**
- * Whether no process exists at any `--join` URL: each connection is refused, or the host name does
- * not exist. A timeout or a DNS failure proves nothing. A member without a quorum does not respond
- * to calls, but accepts connections.
- */
+/** A member without a quorum does not respond to calls, so this checks only for TCP listeners. */
 export async function isClusterAbsent({ flags, lookup }: FirstStartHost<Flags>): Promise<boolean> {
-  const isAbsent = async (url: Url): Promise<boolean> => {
-    if (!isTcp(url)) return false;
-    const socket = connect({ host: url.hostname, port: Number(url.port), lookup });
-    try {
-      await once(socket, "connect", { signal: AbortSignal.timeout(DIAL_TIMEOUT_MS) });
-      return false;
-    } catch (error) {
-      return provesAbsence(error as Error);
-    } finally {
-      socket.destroy();
-    }
-  };
-  return (await Promise.all(flags.join.map(isAbsent))).every(Boolean);
-}
-
-function provesAbsence(error: NodeJS.ErrnoException): boolean {
-  if (error instanceof AggregateError) return error.errors.every(provesAbsence);
-  return error.code === "ECONNREFUSED" || error.message.endsWith(": no such host");
+  const absent = await Promise.all(
+    flags.join.map(({ text }) => isServerAbsent(text, { timeoutMs: DIAL_TIMEOUT_MS, lookup })),
+  );
+  return !absent.includes(false);
 }

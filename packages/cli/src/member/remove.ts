@@ -1,0 +1,130 @@
+/** `kvorum member remove`. The Helm chart runs it before it scales a cluster down. */
+
+import { wakefulTimers } from "@kvorum/base/system";
+import { type Client, ClientError, cluster, maintenance, pause } from "@kvorum/client";
+import { badArguments, CommandError } from "@kvorum/command-line";
+import { isServerAbsent } from "@kvorum/net";
+import { type etcdserverpb, GrpcStatus } from "@kvorum/proto";
+import { defineRun, type Session } from "../framework/session.ts";
+import { labelOf, type MemberState, planRemoval } from "./removal-plan.ts";
+
+type Member = etcdserverpb.Member;
+
+/** A cluster rejects removals for 5 s after a member has reconnected, and during an election. */
+const RETRY_LIMIT_MS = 60_000;
+const RETRY_INTERVAL_MS = 500;
+const PROBE_TIMEOUT_MS = 5000;
+
+export const run = defineRun(
+  async (session) => {
+    const members = await listMembers(session);
+    const targets = findTargets(session, members);
+    if (targets.size === 0) {
+      session.print({ members: [], applied: false }, ["No member to remove."]);
+      return;
+    }
+    const states = await Promise.all(
+      members.map((member) => examine(session, member, targets.has(member))),
+    );
+    const plan = planRemoval(states);
+    const isApplied = session.flags.bool("apply");
+    const remaining = states.filter(({ isLearner, isTarget }) => !isLearner && !isTarget);
+    const tolerated = Math.floor((remaining.length - 1) / 2);
+    session.print({ members: plan, applied: isApplied }, [
+      { header: ["remove", "id", "role", "health"], rows: plan.map(planRow) },
+      `Remaining voters: ${remaining.map(labelOf).join(", ")}. Tolerated failures: ${tolerated}.`,
+    ]);
+    if (!isApplied) {
+      session.note("Nothing was changed. Add --apply to remove these members.");
+      return;
+    }
+    const { client } = await session.etcd();
+    for (const target of plan) {
+      const member = members[states.indexOf(target)]!;
+      if (target.isLeader) await moveLeadership(session, member, remaining[0]!);
+      await remove(session, client, member.ID);
+      session.note(`Removed ${labelOf(target)}.`);
+    }
+  },
+  { positionals: [1, Number.POSITIVE_INFINITY] },
+);
+
+function planRow(state: MemberState): string[] {
+  const role = state.isLearner ? "learner" : state.isLeader ? "leader" : "follower";
+  return [labelOf(state), state.id, role, state.isHealthy ? "healthy" : "unhealthy"];
+}
+
+async function listMembers(session: Session): Promise<readonly Member[]> {
+  try {
+    const { client } = await session.etcd();
+    return (await client.unary(cluster.memberList, { linearizable: true })).members;
+  } catch (error) {
+    const isCallFailure = error instanceof ClientError || error instanceof CommandError;
+    if (!isCallFailure || !session.flags.bool("ignore-missing")) throw error;
+    // An upgrade that repairs a cluster must not be blocked unless it also stops a running member.
+    const absent = await Promise.all(
+      session.args.map((url) => isServerAbsent(url, { timeoutMs: PROBE_TIMEOUT_MS })),
+    );
+    if (absent.includes(false)) throw error;
+    session.note(`Cannot list the members (${error.message}), but none of the given ones runs.`);
+    return [];
+  }
+}
+
+function findTargets({ args, flags }: Session, members: readonly Member[]): Set<Member> {
+  const targets = new Set<Member>();
+  for (const text of args) {
+    const matches = members.filter(({ ID, name, peerURLs }) =>
+      [ID.toString(16), name || null, ...peerURLs].includes(text),
+    );
+    if (matches.length > 1) throw badArguments(`several members are named "${text}"; pass an ID`);
+    if (matches.length === 1) targets.add(matches[0]!);
+    else if (!flags.bool("ignore-missing")) throw badArguments(`no member matches "${text}"`);
+  }
+  return targets;
+}
+
+async function examine(session: Session, member: Member, isTarget: boolean): Promise<MemberState> {
+  const { ID, clientURLs, isLearner, name } = member;
+  let leader = 0n;
+  try {
+    if (clientURLs.length > 0) {
+      const { client } = await session.lazyEtcd({ endpoints: clientURLs });
+      const status = await client.unary(maintenance.status, {});
+      // A member that advertises localhost cannot be examined from another host.
+      if (status.header?.memberId === ID) leader = status.leader;
+    }
+  } catch (error) {
+    if (!(error instanceof ClientError) || session.signal.aborted) throw error;
+  }
+  const id = ID.toString(16);
+  return { id, name, isLearner, isLeader: leader === ID, isHealthy: leader !== 0n, isTarget };
+}
+
+/** Avoids the election timeout that would follow the removal of the leader. */
+async function moveLeadership(session: Session, leader: Member, successor: MemberState) {
+  const { client } = await session.lazyEtcd({ endpoints: leader.clientURLs });
+  try {
+    await client.unary(maintenance.moveLeader, { targetID: BigInt(`0x${successor.id}`) });
+  } catch (error) {
+    if (!(error instanceof ClientError) || error.code !== "NotLeader") throw error;
+  }
+}
+
+async function remove(session: Session, client: Client, ID: bigint): Promise<void> {
+  const deadlineMs = client.clock.monotonicMs() + RETRY_LIMIT_MS;
+  for (;;) {
+    try {
+      await client.unary(cluster.memberRemove, { ID });
+      return;
+    } catch (error) {
+      if (!(error instanceof ClientError)) throw error;
+      // An earlier attempt succeeded, but its response was lost.
+      if (error.code === "MemberNotFound") return;
+      const isTransient =
+        error.status === GrpcStatus.Unavailable || error.status === GrpcStatus.DeadlineExceeded;
+      if (!isTransient || client.clock.monotonicMs() > deadlineMs) throw error;
+    }
+    await pause(RETRY_INTERVAL_MS, session.signal, wakefulTimers);
+  }
+}
