@@ -1,6 +1,6 @@
 apiVersion: v2
 name: kvorum
-description: A cluster of etcd members (Kvorum)
+description: An etcd-compatible Kvorum cluster
 type: application
 version: 0.2.0
 appVersion: 0.2.0

@@ -1,12 +1,12 @@
+# docs/clustering.md describes scaling, lost volumes and upgrades.
+
 image:
   repository: kvorum
   # Default: the chart's appVersion.
   tag: ""
   pullPolicy: IfNotPresent
 
-# 1, 3, 5 or 7. Once the cluster runs, set environment.ETCD_INITIAL_CLUSTER_STATE to existing. Then one more
-# member joins by an upgrade to one more and `etcdctl member add NAME --peer-urls URL`, and a member that lost
-# its volume returns by `etcdctl member remove ID` and `member add`.
+# 1, 3, 5 or 7. Change it with `helm upgrade`, which adds or removes members, and never with `kubectl scale`.
 members: 3
 
 # Per member.
@@ -18,15 +18,60 @@ resources:
   requests: { cpu: 250m, memory: 512Mi }
   limits: { memory: 2Gi }
 
-# The database may grow to this many bytes; then writes are rejected until space is freed.
+# Above this database size, writes are rejected until space is freed.
 quotaBackendBytes: 2147483648
 autoCompactionRetention: 8h
+
+# See docs/maintenance.md.
+maintenance:
+  autoDefrag: false
+  # Near the quota, compacts history older than minHistory, defragments and disarms the alarm.
+  autoSpaceRecovery: false
+  minHistory: 5m
+
+# Continuous backup. Set url or claimName to enable it. See docs/backup.md.
+backup:
+  # s3://BUCKET/PREFIX
+  url: ""
+  # An existing ReadWriteMany volume claim to back up to instead.
+  claimName: ""
+  # Default: 168h.
+  retention: ""
+  # Public age keys to encrypt the archive for.
+  ageRecipients: []
+  s3:
+    # Default: AWS.
+    endpoint: ""
+    region: ""
+    pathStyle: false
+    # A secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+    credentialsSecret: ""
+
+# Writes the audit log to the containers' stdout. See docs/audit.md.
+audit:
+  enabled: false
+  # drop or strict.
+  mode: drop
+  # The contents of the policy file. Members reload it without a restart.
+  policy: {}
+
+# Serves the web console and the plain HTTP API on the client port. See docs/console.md.
+console:
+  enabled: false
+  readOnly: false
+
+auth:
+  # A secret whose key `password` is the password of the user root. If authentication is enabled, members need
+  # it to join and to be removed, unless the common name in tlsSecret is a user with the root role. The chart
+  # does not enable authentication.
+  rootPasswordSecret: ""
 
 # Additional ETCD_* variables, such as ETCD_LOG_LEVEL: debug.
 environment: {}
 
-# A secret with tls.crt, tls.key and ca.crt for clients and peers alike. Empty: no TLS. Its certificate is
-# for servers and clients, with these DNS names, where cluster.local is the cluster's own domain:
+# A secret with tls.crt, tls.key and ca.crt, used for both client and peer connections. If empty, TLS is off.
+# The certificate must allow server and client authentication and contain these DNS names. Replace
+# cluster.local if your Kubernetes cluster uses another domain.
 #   *.<release>-peers.<namespace>.svc
 #   *.<release>-peers.<namespace>.svc.cluster.local
 #   <release>.<namespace>.svc

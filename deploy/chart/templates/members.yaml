@@ -1,5 +1,8 @@
 {{- $scheme := include "kvorum.scheme" . }}
 {{- $host := printf "$(ETCD_NAME).%s-peers.%s.svc" .Release.Name .Release.Namespace }}
+{{- $passwordSecret := (.Values.auth).rootPasswordSecret }}
+{{- $hasAuditPolicy := and (.Values.audit).enabled (.Values.audit).policy }}
+{{- $backupClaim := (.Values.backup).claimName }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -8,7 +11,7 @@ metadata:
 spec:
   serviceName: {{ .Release.Name }}-peers
   replicas: {{ .Values.members }}
-  # The initial members need a quorum before any of them becomes ready.
+  # After a full restart, no member becomes ready until a quorum is running.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {{- include "kvorum.selector" . | nindent 6 }}
@@ -16,16 +19,8 @@ spec:
     metadata:
       labels: {{- include "kvorum.labels" . | nindent 8 }}
     spec:
-      # Service link variables would start with ETCD_ if the release is named etcd.
-      enableServiceLinks: false
+      {{- include "kvorum.podSettings" . | nindent 6 }}
       terminationGracePeriodSeconds: 30
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 1000
-        runAsGroup: 1000
-        fsGroup: 1000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: { type: RuntimeDefault }
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:
@@ -36,21 +31,28 @@ spec:
                   matchLabels: {{- include "kvorum.selector" . | nindent 20 }}
       containers:
         - name: etcd
-          image: "{{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}"
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "kvorum.containerSettings" . | nindent 10 }}
           command: [/usr/local/bin/etcd]
-          securityContext:
-            allowPrivilegeEscalation: false
-            capabilities: { drop: [ALL] }
+          # After scaling down, a volume holds a removed member, which a later pod must not start as.
+          # This is an argument so that an image without --join fails instead of bootstrapping a cluster.
+          args: [--join-after-removal]
           ports:
             - { name: client, containerPort: 2379 }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
+          # Read at each container start. A later source overrides an earlier one.
+          envFrom:
+            - configMapRef: { name: {{ .Release.Name }}-cluster }
+            - configMapRef: { name: {{ .Release.Name }}-bootstrapped, optional: true }
+            {{- with ((.Values.backup).s3).credentialsSecret }}
+            - secretRef: { name: {{ . }} }
+            {{- end }}
           env:
             - name: ETCD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - { name: ETCD_DATA_DIR, value: /var/lib/etcd/data }
-            - { name: ETCD_INITIAL_CLUSTER, value: "{{ include "kvorum.initialCluster" . }}" }
+            # A pod that has lost its volume replaces the member that it was.
+            - { name: ETCD_JOIN_REPLACE, value: "$(ETCD_NAME)" }
             - { name: ETCD_INITIAL_CLUSTER_TOKEN, value: "{{ .Release.Namespace }}-{{ .Release.Name }}" }
             - { name: ETCD_LISTEN_CLIENT_URLS, value: "{{ $scheme }}://0.0.0.0:2379" }
             - { name: ETCD_LISTEN_PEER_URLS, value: "{{ $scheme }}://0.0.0.0:2380" }
@@ -66,16 +68,22 @@ spec:
             - { name: {{ $prefix }}_TRUSTED_CA_FILE, value: /etc/etcd/tls/ca.crt }
             - { name: {{ $prefix }}_CLIENT_CERT_AUTH, value: "true" }
             {{- end }}
+            - { name: ETCD_JOIN_CERT, value: /etc/etcd/tls/tls.crt }
+            - { name: ETCD_JOIN_KEY, value: /etc/etcd/tls/tls.key }
+            - { name: ETCD_JOIN_CACERT, value: /etc/etcd/tls/ca.crt }
             # For `kubectl exec`.
             - { name: ETCDCTL_ENDPOINTS, value: "https://localhost:2379" }
-            - { name: ETCDCTL_CERT, value: /etc/etcd/tls/tls.crt }
-            - { name: ETCDCTL_KEY, value: /etc/etcd/tls/tls.key }
-            - { name: ETCDCTL_CACERT, value: /etc/etcd/tls/ca.crt }
+            {{- include "kvorum.etcdctlTls" . | nindent 12 }}
+            {{- end }}
+            {{- range $name, $value := include "kvorum.featureVariables" . | fromYaml }}
+            {{- if and $value (not (hasKey ($.Values.environment | default dict) $name)) }}
+            - { name: {{ $name }}, value: {{ $value | quote }} }
+            {{- end }}
             {{- end }}
             {{- range $name, $value := .Values.environment }}
             - { name: {{ $name }}, value: {{ $value | quote }} }
             {{- end }}
-          # A store of several GB can be slow to open.
+          # A large store is slow to open, and a joining member waits for the previous one. A restart resumes a join.
           startupProbe:
             httpGet: { path: /livez, port: metrics }
             periodSeconds: 5
@@ -95,10 +103,33 @@ spec:
             {{- if .Values.tlsSecret }}
             - { name: tls, mountPath: /etc/etcd/tls, readOnly: true }
             {{- end }}
-      {{- if .Values.tlsSecret }}
+            {{- if $passwordSecret }}
+            - { name: auth, mountPath: /etc/etcd/auth, readOnly: true }
+            {{- end }}
+            {{- if $hasAuditPolicy }}
+            - { name: audit, mountPath: /etc/etcd/audit, readOnly: true }
+            {{- end }}
+            {{- if $backupClaim }}
+            - { name: backup, mountPath: /var/backups/etcd }
+            {{- end }}
+      {{- if or .Values.tlsSecret $passwordSecret $hasAuditPolicy $backupClaim }}
       volumes:
+        {{- with .Values.tlsSecret }}
         - name: tls
-          secret: { secretName: {{ .Values.tlsSecret }}, defaultMode: 0440 }
+          secret: { secretName: {{ . }}, defaultMode: 0440 }
+        {{- end }}
+        {{- with $passwordSecret }}
+        - name: auth
+          secret: { secretName: {{ . }}, defaultMode: 0440 }
+        {{- end }}
+        {{- if $hasAuditPolicy }}
+        - name: audit
+          configMap: { name: {{ .Release.Name }}-audit }
+        {{- end }}
+        {{- with $backupClaim }}
+        - name: backup
+          persistentVolumeClaim: { claimName: {{ . }} }
+        {{- end }}
       {{- end }}
   volumeClaimTemplates:
     - metadata:

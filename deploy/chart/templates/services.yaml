@@ -1,4 +1,4 @@
-# For clients: any member that is ready.
+# Routes clients to the members that are ready.
 apiVersion: v1
 kind: Service
 metadata:

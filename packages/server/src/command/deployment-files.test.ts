@@ -58,21 +58,14 @@ test("the example of a configuration file is taken as it is", () => {
   assert.equal(settingsOf({}, "--config-file", path).name, "infra0");
 });
 
-test("the chart and the unit set only variables that exist", () => {
-  const members = deployFile("chart/templates/members.yaml");
+// The tests in testkit/src/chart check the variables of the Helm chart.
+test("the systemd unit sets only variables that exist", () => {
   const unit = deployFile("archive/etcd.service");
-  const templated = ["ETCD", "ETCD_PEER"].flatMap((prefix) =>
-    [...members.matchAll(/\$prefix \}\}(_[A-Z_]+)/g)].map((match) => prefix + match[1]),
-  );
-  const named = [
-    ...members.matchAll(/name: (ETCD_[A-Z_]+)/g),
-    ...unit.matchAll(/=(ETCD_[A-Z_]+)=/g),
-  ];
-  const names = new Set([...templated, ...named.map((match) => match[1]!)]);
-  assert.ok(names.size > 15, [...names].join());
+  const names = [...unit.matchAll(/=(ETCD_[A-Z_]+)=/g)].map((match) => match[1]!);
+  assert.ok(names.length > 0);
   const known = new Set(flagNames.map(environmentName));
   assert.deepEqual(
-    [...names].filter((name) => !known.has(name)),
+    names.filter((name) => !known.has(name)),
     [],
   );
 });

@@ -1,0 +1,138 @@
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { cpSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { test } from "node:test";
+import { until } from "../cluster/cluster.ts";
+import { skipWithout } from "../process/programs.ts";
+import { repositoryRoot } from "../process/shared-files.ts";
+import { HANG_LIMIT_MS } from "../process/time-limits.ts";
+import { OpensslCa } from "../tls/openssl-ca.ts";
+import { LocalRelease, podAddress } from "./local-release.ts";
+import { renderChart, statefulSetOf } from "./manifests.ts";
+
+const skip =
+  skipWithout("helm", "openssl") || (process.platform !== "linux" && "needs 127.0.0.0/8");
+const CHART = join(repositoryRoot, "deploy/chart");
+const RELEASED_CHART = join(repositoryRoot, "packages/testkit/fixtures/chart-0.1.0");
+
+/** Shortens the waits of a join, which other tests cover. */
+const QUICK = {
+  ETCD_JOIN_PROMOTE_AFTER: "200ms",
+  ETCD_JOIN_REPLACE_AFTER: "1s",
+  ETCD_STRICT_RECONFIG_CHECK: "false",
+  ETCD_BCRYPT_COST: "4",
+};
+
+const FEATURES = {
+  tlsSecret: "tls",
+  auth: { rootPasswordSecret: "root" },
+  maintenance: { autoDefrag: true, autoSpaceRecovery: true },
+  audit: { enabled: true, policy: { rules: [{ verbs: ["write"], level: "metadata" }] } },
+  console: { enabled: true, readOnly: true },
+};
+
+/** Returns the members' IDs by name. All of them must be voters. */
+function voters(release: LocalRelease, ...flags: string[]): Record<string, string> {
+  const rows = release.etcdctl(0, "member", "list", ...flags).trim();
+  assert.doesNotMatch(rows, /true$/m);
+  const cells = rows.split("\n").map((row) => row.split(", "));
+  return Object.fromEntries(cells.map(([id, , name]) => [name, id]).sort());
+}
+
+test("the chart passes helm lint, and sets only variables that etcd has", { skip }, () => {
+  execFileSync("helm", ["lint", "--strict", CHART]);
+  const help = execFileSync(join(repositoryRoot, "bin/etcd"), ["--help"], { stdio: "pipe" });
+  const manifests = renderChart(CHART, FEATURES);
+  const names = [
+    ...statefulSetOf(manifests).template.spec.containers[0].env.map(({ name }) => name),
+    ...manifests.flatMap(({ data = {} }) => Object.keys(data)),
+  ].filter((name) => name.startsWith("ETCD_"));
+  assert.ok(names.length > 30, names.join());
+  assert.deepEqual(
+    names.filter((name) => !help.includes(`[${name}]`)),
+    [],
+  );
+  assert.throws(() => renderChart(CHART, { members: 0 }), /members must be between 1 and 15/);
+});
+
+test("a release with TLS and auth survives lost volumes and scales in both directions", {
+  skip,
+}, async () => {
+  await using release = await LocalRelease.create();
+  const ca = new OpensslCa(release.path);
+  const addresses = ["127.0.0.1", ...[0, 1, 2].map(podAddress)];
+  const alternativeNames = addresses.map((address) => `IP:${address}`).join();
+  const { cert, key } = ca.issue({ name: "member", commonName: "member", alternativeNames });
+  const read = (path: string) => readFileSync(path, "utf8");
+  release.objects.set("tls", {
+    "tls.crt": read(cert),
+    "tls.key": read(key),
+    "ca.crt": read(ca.cert),
+  });
+  release.objects.set("root", { password: "secret" });
+  const render = (members: number, ...flags: string[]) =>
+    renderChart(CHART, { ...FEATURES, members, environment: QUICK }, ...flags);
+  const upgrade = (members: number) => release.apply("upgrade", render(members, "--is-upgrade"));
+  const root = "--user=root:secret";
+
+  await release.apply("install", render(3));
+  release.etcdctl(0, "put", "greeting", "hello");
+  release.etcdctl(0, "user", "add", "root:secret");
+  release.etcdctl(0, "auth", "enable");
+  assert.match(release.output(0), /"method":"[^"]*Put"/);
+  const before = voters(release, root);
+  assert.deepEqual(Object.keys(before), ["etcd-0", "etcd-1", "etcd-2"]);
+
+  // The pod that bootstrapped the cluster loses its volume while all other pods are down.
+  for (const ordinal of [0, 1, 2]) await release.deletePod(ordinal);
+  release.deleteVolume(0);
+  release.createPod(0);
+  await until(async () => /waiting to join|bootstrapping/.test(release.output(0)), {
+    limitMs: HANG_LIMIT_MS,
+    what: "the first attempt",
+  });
+  assert.doesNotMatch(release.output(0), /bootstrapping/);
+  for (const ordinal of [1, 2]) release.createPod(ordinal);
+  await release.ready();
+  const after = voters(release, root);
+  assert.notEqual(after["etcd-0"], before["etcd-0"]);
+  assert.deepEqual({ ...after, "etcd-0": "" }, { ...before, "etcd-0": "" });
+
+  // Without pod 1, removing pod 2 would cost the quorum.
+  await release.deletePod(1);
+  await assert.rejects(upgrade(2), /scale-down failed.*unhealthy voters first: etcd-1/s);
+  release.createPod(1);
+  await release.ready();
+  await upgrade(1);
+  assert.deepEqual(Object.keys(voters(release, root)), ["etcd-0"]);
+
+  // The volumes of the removed members are reused.
+  await upgrade(3);
+  assert.deepEqual(Object.keys(voters(release, root)), ["etcd-0", "etcd-1", "etcd-2"]);
+  assert.equal(release.etcdctl(2, "get", "greeting", root), "greeting\nhello\n");
+});
+
+test("a release of chart 0.1.0 can be upgraded with --reuse-values and scaled up", {
+  skip,
+}, async () => {
+  await using release = await LocalRelease.create();
+  const released = renderChart(RELEASED_CHART, { members: 1 });
+  await release.apply("install", released);
+  release.etcdctl(0, "put", "greeting", "hello");
+  const before = voters(release);
+
+  // --reuse-values replaces the new chart's default values with those of the previous release.
+  const chart = join(release.path, "chart");
+  cpSync(CHART, chart, { recursive: true });
+  cpSync(join(RELEASED_CHART, "values.yaml"), join(chart, "values.yaml"));
+  const upgraded = renderChart(chart, { members: 2, environment: QUICK }, "--is-upgrade");
+  const immutable = ({ replicas: _, template: __, ...fields }: ReturnType<typeof statefulSetOf>) =>
+    fields;
+  assert.deepEqual(immutable(statefulSetOf(upgraded)), immutable(statefulSetOf(released)));
+  assert.doesNotMatch(JSON.stringify(upgraded), /"ETCD_JOIN_BOOTSTRAP_MEMBER":"etcd/);
+
+  await release.apply("upgrade", upgraded);
+  assert.equal(voters(release)["etcd-0"], before["etcd-0"]);
+  assert.equal(release.etcdctl(1, "get", "greeting"), "greeting\nhello\n");
+});
