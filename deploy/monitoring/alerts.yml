@@ -122,3 +122,32 @@ groups:
           severity: warning
         annotations:
           summary: "The audit policy of {{ $labels.instance }} is invalid, and would prevent a restart."
+  - name: kvorum-space
+    rules:
+      - alert: KvorumSpaceRecoveryBlocked
+        expr: max_over_time(kvorum_space_blocked{reason=~"live_data|disarm_limit|defrag_failed|other_alarm"}[1m]) == 1
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.instance }} cannot recover space ({{ $labels.reason }}). See docs/maintenance.md."
+      - alert: KvorumMaintenanceDelayed
+        expr: max_over_time(kvorum_space_blocked{reason=~"min_history|unhealthy"}[1m]) == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Automatic maintenance on {{ $labels.instance }} is delayed ({{ $labels.reason }})."
+      - alert: KvorumMaintenanceFailing
+        expr: increase(kvorum_space_actions_total{result="failure"}[1h]) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An automatic {{ $labels.action }} on {{ $labels.instance }} failed. See the log."
+      - alert: KvorumQuotaAlarmDisarmed
+        expr: increase(kvorum_space_actions_total{action="disarm", result="success"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} recovered from NOSPACE, but writes failed until it did. Run kvorum usage."

@@ -47,17 +47,18 @@ function runPage(options: { readonly page: string; readonly before: string }): s
   });
 }
 
-test("the operators' manual works from the first start to the way back to Go", { skip }, () => {
-  const hosts = [10, 11, 12, 13, 20].map((host) => `ip addr add 10.0.1.${host}/32 dev lo`);
+test("the commands in docs/clustering.md grow and shrink a cluster", { skip }, () => {
+  const hosts = [10, 11, 12, 13, 14].map((host) => `ip addr add 10.0.1.${host}/32 dev lo`);
   const before = ["ip link set lo up", ...hosts].join("\n");
-  const printed = runPage({ page: "docs/operations.md", before });
+  const printed = runPage({ page: "docs/clustering.md", before });
   assert.match(printed, /greeting\nhello\n/);
-  assert.match(printed, /etcd_server_has_leader 1\n/);
+  assert.match(printed, /Remaining voters: infra\d, infra\d, infra\d\. Tolerated failures: 1\.\n$/);
 });
 
 for (const [page, expected] of [
   ["docs/audit.md", /"method":"DeleteRange","verb":"write","key":"app\/"/],
   ["docs/concepts.md", /\nblue\nSUCCESS\n.*"Count" : 0\n$/s],
+  ["docs/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
   ["docs/migration.md", /^OK\n/],
   ["docs/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
   ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\n$/],
