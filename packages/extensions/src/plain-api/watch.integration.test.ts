@@ -119,3 +119,18 @@ test("the eventsource package reads the stream", async (t) => {
     ["2", "line\n\nevent: forged"],
   );
 });
+
+test("permitted=true narrows a stream to the keys that the caller may read", async (t) => {
+  const { api, etcd } = await startWithApi(t);
+  await enableAuth(etcd);
+  const headers = basic("alice", "secret");
+  const next = await api.watch(t, "prefix=&permitted=true", { headers });
+  assert.equal((await next())?.event, "ready");
+  const body = { do: ["bob/1", "alice/1"].map((put) => ({ put, value: "v" })) };
+  await api.send("POST /txn", { body, headers: basic("root", "pw") });
+  assert.deepEqual(keysOf(await next()), ["alice/1"]);
+  assert.equal(
+    (await api.send("GET /changes?prefix=bob/&permitted=true", { headers })).status,
+    403,
+  );
+});

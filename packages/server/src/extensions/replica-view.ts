@@ -9,6 +9,7 @@ import type { Identity } from "../auth/callers.ts";
 import type { PasswordCall, Passwords } from "../auth/passwords.ts";
 import type { GrpcMember } from "../member/grpc-member.ts";
 import { readIndexWithRetry } from "../services/unary.ts";
+import { Accounts } from "../v2/accounts.ts";
 
 export interface LocalCaller {
   /** Without an identity, the call is authenticated by the `token` in its metadata. */
@@ -94,6 +95,13 @@ export class ReplicaView {
   /** Keys are latin1 strings. Check the caller's permission before you return one. */
   get leases(): Pick<GrpcMember["store"]["lessor"], "attachedKeys" | "keysCount" | "listInSteps"> {
     return this.#member.store.lessor;
+  }
+  /** A key or directory of the v2 store. `key` is a latin1 string. Check `isV2AuthEnabled` first. */
+  v2Node(key: string): ReturnType<GrpcMember["store"]["keyspace"]["userNode"]> {
+    return this.#member.store.keyspace.userNode(key);
+  }
+  get isV2AuthEnabled(): boolean {
+    return new Accounts(this.#member.store.keyspace).isEnabled;
   }
   get isAuthEnabled(): boolean {
     return this.#member.store.auth.isEnabled;

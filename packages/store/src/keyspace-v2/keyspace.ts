@@ -229,6 +229,11 @@ export class Keyspace {
     return node === null || node.isDirectory ? null : node.value;
   }
 
+  /** Returns the live node of a user key or directory, for reading only. It counts as no request. */
+  userNode(key: ByteText): Readonly<TreeNode> | null {
+    return this.#lookUp(cleanPath(USER_ROOT + cleanPath(key)));
+  }
+
   /** Returns the sorted names in a directory, or an empty list if there is no such directory. */
   namesIn(path: ByteText): readonly ByteText[] {
     return [...(this.#lookUp(cleanPath(path))?.children?.keys() ?? [])].sort();

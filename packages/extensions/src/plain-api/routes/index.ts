@@ -17,6 +17,7 @@ import * as schema from "./schemas.ts";
 import * as session from "./session.ts";
 import { getStats } from "./stats.ts";
 import { transaction } from "./transaction.ts";
+import { getV2Keys } from "./v2-keys.ts";
 import * as watch from "./watch.ts";
 
 const openApi = route({
@@ -56,6 +57,7 @@ export const builtInRoutes: readonly Route[] = [
   keys.getKey, keys.putKey, keys.deleteKey,
   range.getRange, range.deleteRange,
   getHistory,
+  getV2Keys,
   transaction,
   leases.createLease, leases.listLeases, leases.getLease, leases.renew, leases.revoke,
   locks.acquire, locks.inspect, locks.release, locks.listQueues,

@@ -5,7 +5,7 @@ import { ChangeFeed, type FeedItem, resumeProblem } from "../data/change-feed.ts
 import { type EntryOptions, entryOptions, withLists } from "../data/encoding.ts";
 import { type PageRequest, readPage } from "../data/listing.ts";
 import { ALL_KEYS, type Interval, ofKey, ofPrefix, union } from "../data/ranges.ts";
-import { openView } from "../data/read-view.ts";
+import { openView, permittedParts } from "../data/read-view.ts";
 import { beginEventStream, event } from "../http/event-stream.ts";
 import type { ResponseOutput } from "../http/output.ts";
 import * as parameter from "../http/parameters.ts";
@@ -35,7 +35,16 @@ const followed = {
   previous: parameter.boolean("Add the previous entry to each change."),
   values: parameter.boolean("With false, changes have `size` instead of a value."),
   maxValueBytes: parameter.integer("Changes with a longer value have `size` instead.", 0),
+  permitted: parameter.boolean("Omit the keys that the caller may not read, instead of failing."),
 };
+
+async function followedIntervals(calls: Calls, query: parameter.Query<typeof followed>) {
+  const intervals = intervalsOf(query);
+  if (query.permitted !== true) return intervals;
+  const parts = (await Promise.all(intervals.map((one) => permittedParts(calls, one)))).flat();
+  if (parts.length === 0) throw new Problem("PermissionDenied", "none of these keys is readable");
+  return parts;
+}
 
 function intervalsOf({ key, prefix }: parameter.Query<typeof followed>): Interval[] {
   if (prefix !== undefined && key === undefined) return union(prefix.map(ofPrefix));
@@ -62,7 +71,7 @@ export const watch = route({
   isLongLived: () => true,
   isEventStream: true,
   async handle({ query, exchange, calls, output }) {
-    const intervals = intervalsOf(query);
+    const intervals = await followedIntervals(calls, query);
     const resumeFrom = lastEventId(exchange.header("last-event-id")) ?? query.after;
     const { revision: current } = await openView(calls, intervals);
     const problem = resumeFrom === undefined ? null : resumeProblem(calls, resumeFrom, current);
@@ -178,7 +187,7 @@ export const poll = route({
   },
   isLongLived: ({ wait }) => wait !== undefined,
   async handle({ query, calls, output }) {
-    const intervals = intervalsOf(query);
+    const intervals = await followedIntervals(calls, query);
     const { revision: current } = await openView(calls, intervals);
     const { after = current, wait = 0 } = query;
     const problem = resumeProblem(calls, after, current);
