@@ -23,6 +23,7 @@ export const pages: readonly PageDefinition[] = [
 
   // Data
   { id: "keys", title: "Keys", group: "Data", icon: icons.FolderTree, load: () => import("./keys/page.tsx") },
+  { id: "changes", title: "Changes", group: "Data", icon: icons.Radio, load: () => import("./changes/page.tsx") },
 
   // Operations
 ];

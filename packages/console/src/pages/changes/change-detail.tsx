@@ -1,0 +1,47 @@
+import { X } from "lucide";
+import { useResource } from "../../api/hooks.ts";
+import type { Change } from "../../api/types.ts";
+import { href } from "../../navigation/router.ts";
+import { Button } from "../../ui/button.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { Loaded } from "../../ui/states.tsx";
+import { ancestorsOf, delimiter } from "../keys/data/location.ts";
+import { readHistory } from "../keys/data/store.ts";
+import { ChangeBadge } from "../keys/value/change-badge.tsx";
+import { ValueDiff } from "../keys/value/value-diff.tsx";
+
+export function ChangeDetail({ change, onClose }: { change: Change; onClose(): void }) {
+  const { key, revision } = change;
+  const values = useResource(
+    async (signal) => {
+      const { changes } = await readHistory(key, { before: revision + 1, limit: 2 }, signal);
+      if (changes[0]?.revision !== revision) throw new Error("This change has been compacted.");
+      return changes.map((one) => (one.type === "put" ? one.value : undefined));
+    },
+    [change],
+  );
+  const prefix = ancestorsOf(key, delimiter()).at(-1) ?? "";
+  return (
+    <div class="split-detail">
+      <header class="feed-detail-header">
+        <h2 class="grow">
+          <SafeText text={key} />
+        </h2>
+        <Button variant="ghost" icon={X} label="Close details" onClick={onClose} />
+      </header>
+      <div class="row">
+        <ChangeBadge change={change} />
+        <span class="muted feed-revision">at revision {revision}</span>
+        <a class="button small" href={href("keys", { key, tab: "history", to: revision })}>
+          History
+        </a>
+        <a class="button small" href={href("keys", { prefix, revision: revision - 1 })}>
+          Keys before this change
+        </a>
+      </div>
+      <Loaded resource={values}>
+        {([after, before]) => <ValueDiff name={key} before={before} after={after} />}
+      </Loaded>
+    </div>
+  );
+}

@@ -1,0 +1,98 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatExport, parseImport } from "./exchange-file.ts";
+import { byKey, copySteps, invert, kindOf, restoreSteps } from "./plans.ts";
+import { Usage } from "./usage.ts";
+
+const entry = (key: string, value: string, lease: string | null = null) => ({
+  key,
+  value,
+  lease,
+  revision: 5,
+  createRevision: 5,
+  version: 1,
+});
+const imported = (file: string | Buffer) =>
+  parseImport(Buffer.from(file)).map(({ key, value }) => [key, value]);
+
+test("an export is imported unchanged, also after an editor has changed its encoding", () => {
+  const pairs = [
+    ["é\n", "\ufeffa\r\n"],
+    ["\udcff", "\0\udc80"],
+    ["empty", ""],
+  ];
+  const text = formatExport(
+    pairs.map(([key, value]) => entry(key!, value!)),
+    5,
+  );
+  const utf16 = Buffer.from(`\ufeff${text}`, "utf16le");
+  for (const file of [
+    text,
+    `\ufeff${text.replaceAll("\n", "\r\n")}`,
+    utf16,
+    utf16.subarray(2),
+    Buffer.from(utf16).swap16(),
+  ]) {
+    assert.deepEqual(imported(file), pairs);
+  }
+});
+
+test("the files of etcdctl and Consul are recognized as base64", () => {
+  assert.deepEqual(imported('{"kvs":[{"key":"YQ==","value":"Yg=="},{"key":"Yw=="}]}'), [
+    ["a", "b"],
+    ["c", ""],
+  ]);
+  assert.deepEqual(imported('[{"key":"a","flags":0,"value":"Yg=="}]'), [["a", "b"]]);
+});
+
+test("a file that cannot be imported exactly is rejected with the cause", () => {
+  const cases: [string | Buffer, RegExp][] = [
+    ["", /not valid JSON/],
+    [Buffer.from('[{"key":"é","value":""}]', "latin1"), /not valid UTF-8/],
+    ["null", /must have the form/],
+    ['{"a":"b"}', /must have the form/],
+    ['{"entries":[],"cursor":"x"}', /only one page/],
+    ['[{"key":"a","size":3}]', /Entry 1 needs a string in "value"/],
+    ['[{"key":"a","value":1}]', /Entry 1 needs a string in "value"/],
+    ['[{"key":"","value":""}]', /empty key/],
+    ['[{"key":"a","value":"\\udcff"}]', /unpaired surrogate/],
+    ['[{"key":"a","valueBase64":"!"}]', /invalid base64/],
+    ['[{"key":"a","value":"","valueBase64":""}]', /has both/],
+    ['[{"key":"a","value":""},{"keyBase64":"YQ==","value":""}]', /Entry 2 repeats/],
+  ];
+  for (const [file, message] of cases) assert.throws(() => imported(file), message);
+});
+
+test("a restore changes only what differs, and keeps the leases of existing keys", () => {
+  const past = [entry("same", "1"), entry("changed", "1", "old"), entry("deleted", "1")];
+  const now = byKey([entry("same", "1"), entry("changed", "2", "new"), entry("added", "1")]);
+  const changes = restoreSteps(past, now).flat();
+  assert.deepEqual(
+    changes.map((change) => `${kindOf(change)} ${change.key}`),
+    ["update changed", "create deleted", "delete added"],
+  );
+  assert.deepEqual(changes[0]!.after, { value: "1", lease: "new" });
+});
+
+test("a rename is one step that can be inverted, and must not overlap its source", () => {
+  const [step] = copySteps([entry("a", "1")], () => "b", byKey([]), true);
+  const undo = invert(step!, 9).map((change) => [
+    kindOf(change),
+    change.key,
+    change.before?.revision,
+  ]);
+  assert.deepEqual(undo, [
+    ["delete", "b", 9],
+    ["create", "a", undefined],
+  ]);
+  const sources = [entry("a", "1"), entry("aa", "2")];
+  assert.throws(() => copySteps(sources, (key) => `a${key}`, byKey([]), true), /overlaps/);
+});
+
+test("usage keeps the largest children of many", () => {
+  const usage = new Usage("p/", "/");
+  for (let i = 1000; i < 2000; i++)
+    for (const name of "ab") usage.add(`p/${i}/${name}`, i === 1007 ? 50 : 1);
+  assert.deepEqual([usage.children, usage.bytes, usage.largest().length], [1000, 2098, 100]);
+  assert.deepEqual(usage.largest()[0], { kind: "prefix", path: "p/1007/", keys: 2, bytes: 100 });
+});

@@ -1,0 +1,23 @@
+/** Limits of the Keys page. docs/console.md lists the ones that users can reach. */
+
+/** How often the page checks whether the store has changed. */
+export const POLL_INTERVAL_MS = 3000;
+/** Items per request for one level of the tree. */
+export const TREE_PAGE_ITEMS = 300;
+/** Keys per request of a search, an export or a size scan. */
+export const SCAN_PAGE_KEYS = 2000;
+
+/** A search pauses after this many keys or matches, until the user continues it. */
+export const SEARCH_KEYS = 100_000;
+export const SEARCH_MATCHES = 1000;
+/** A search skips longer values. */
+export const SEARCH_VALUE_BYTES = 64 << 10;
+/** The keys that are measured when a prefix is opened. Measuring more takes a click. */
+export const USAGE_KEYS = 10_000;
+
+/** Imports, exports and bulk changes are held in the browser's memory. */
+export const BULK_KEYS = 50_000;
+export const BULK_BYTES = 64 << 20;
+/** The size of one transaction. It is halved if the member's limits are lower. */
+export const BATCH_ITEMS = 64;
+export const BATCH_BYTES = 512 << 10;

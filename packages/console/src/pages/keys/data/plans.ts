@@ -1,0 +1,84 @@
+/** A plan lists the changes of a bulk operation, so that the user can review them first. */
+
+import type { FullEntry } from "./store.ts";
+
+export interface Content {
+  readonly value: string;
+  readonly lease: string | null;
+}
+
+export interface PlannedChange {
+  readonly key: string;
+  /** The state that the change depends on. Null if the key must not exist. */
+  readonly before: (Content & { readonly revision: number }) | null;
+  /** Null deletes the key. */
+  readonly after: Content | null;
+}
+
+/** Changes that must be in the same transaction, such as the two halves of a rename. */
+export type Step = readonly PlannedChange[];
+
+export interface Plan {
+  readonly steps: readonly Step[];
+  /** Warnings for the preview. */
+  readonly notes?: readonly string[];
+}
+
+export type Existing = ReadonlyMap<string, FullEntry>;
+
+export const byKey = (entries: readonly FullEntry[]): Existing =>
+  new Map(entries.map((entry) => [entry.key, entry]));
+
+export function kindOf({ before, after }: PlannedChange): "create" | "update" | "delete" {
+  if (after === null) return "delete";
+  return before === null ? "create" : "update";
+}
+
+/** Writes the values that differ. A key that exists keeps its lease. */
+export function writeSteps(
+  wanted: readonly (Content & { key: string })[],
+  existing: Existing,
+): Step[] {
+  return wanted.flatMap(({ key, value, lease }) => {
+    const before = existing.get(key) ?? null;
+    if (before?.value === value) return [];
+    return [[{ key, before, after: { value, lease: before ? before.lease : lease } }]];
+  });
+}
+
+export const deleteStep = (entry: FullEntry): Step => [
+  { key: entry.key, before: entry, after: null },
+];
+
+/** Makes the keys in `existing` equal to those in `past`. */
+export function restoreSteps(past: readonly FullEntry[], existing: Existing): Step[] {
+  const kept = byKey(past);
+  const added = [...existing.values()].filter(({ key }) => !kept.has(key));
+  return [...writeSteps(past, existing), ...added.map(deleteStep)];
+}
+
+/** A target gets the lease of its source. @throws Error if a source is also a target. */
+export function copySteps(
+  sources: readonly FullEntry[],
+  targetOf: (key: string) => string,
+  existing: Existing,
+  isMove: boolean,
+): Step[] {
+  const sourceKeys = byKey(sources);
+  return sources.map((source) => {
+    const key = targetOf(source.key);
+    if (key === "") throw new Error("A key would get an empty name.");
+    if (sourceKeys.has(key)) throw new Error("The destination overlaps the source.");
+    const put = { key, before: existing.get(key) ?? null, after: source };
+    return isMove ? [put, ...deleteStep(source)] : [put];
+  });
+}
+
+/** The step that undoes `step`, which was applied at `revision`. */
+export function invert(step: Step, revision: number): Step {
+  return step.map(({ key, before, after }) => ({
+    key,
+    before: after && { ...after, revision },
+    after: before,
+  }));
+}

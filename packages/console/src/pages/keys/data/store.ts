@@ -1,0 +1,108 @@
+/** Reads of keys, ranges and history. */
+
+import { signal } from "@preact/signals";
+import { useEffect, useRef } from "preact/hooks";
+import { get } from "../../../api/client.ts";
+import { type Resource, useResource } from "../../../api/hooks.ts";
+import { isProblem } from "../../../api/problem.ts";
+import type { Change, Entry, RangePage } from "../../../api/types.ts";
+import { byteLength, type Query } from "../../../text/bytes.ts";
+import { formatBytes, formatNumber } from "../../../text/format.ts";
+import { BULK_BYTES, BULK_KEYS, SCAN_PAGE_KEYS } from "./limits.ts";
+
+export type FullEntry = Entry & { readonly value: string };
+
+/** The latest revision that a poll or a write has seen. */
+export const storeRevision = signal(0);
+/** The revision of the user's latest write. */
+export const writtenRevision = signal(0);
+
+export function noteWrite(revision: number): void {
+  storeRevision.value = revision;
+  writtenRevision.value = revision;
+}
+
+/** Like `useResource`, but also reloads when the store changes. */
+export function useLiveResource<Data>(
+  load: (signal: AbortSignal) => Promise<Data>,
+  inputs: readonly unknown[],
+): Resource<Data> {
+  const resource = useResource(load, inputs);
+  const seen = useRef(storeRevision.value);
+  const isLoading = resource.data === undefined && resource.error === undefined;
+  useEffect(() => {
+    // Restarting a first load that is slower than the polls would keep it from ever finishing.
+    if (isLoading || seen.current === storeRevision.value) return;
+    seen.current = storeRevision.value;
+    resource.reload();
+  }, [storeRevision.value, isLoading]);
+  return resource;
+}
+
+/** Lists only the keys that the user may read. */
+export function list(query: Query, signal?: AbortSignal): Promise<RangePage> {
+  return get("range", { permitted: true, ...query }, signal);
+}
+
+/** Returns null if the key does not exist. */
+export async function readKey(key: string, revision?: number, signal?: AbortSignal) {
+  try {
+    return await get<FullEntry>("keys", { key, revision, format: "json" }, signal);
+  } catch (error) {
+    if (isProblem(error, "KeyNotFound")) return null;
+    throw error;
+  }
+}
+
+export interface HistoryPage {
+  readonly compactedAt: number;
+  readonly before: number | null;
+  readonly changes: readonly Change[];
+}
+
+export function readHistory(key: string, query: Query, signal?: AbortSignal): Promise<HistoryPage> {
+  return get("history", { key, ...query }, signal);
+}
+
+/** The oldest revision that has not been compacted, and the current one. */
+export async function readableRevisions(signal: AbortSignal) {
+  const probe = { limit: 1, values: false };
+  const { revision: newest } = await list(probe, signal);
+  try {
+    await list({ ...probe, revision: 1 }, signal);
+    return { oldest: 1, newest };
+  } catch (error) {
+    if (!isProblem(error, "Compacted")) throw error;
+    return { oldest: error.document["compactedAt"] as number, newest };
+  }
+}
+
+/** Yields the pages of a range, all at one revision. */
+export async function* scan(query: Query, signal?: AbortSignal): AsyncGenerator<RangePage> {
+  let cursor: string | undefined;
+  do {
+    const page = await list({ limit: SCAN_PAGE_KEYS, ...query, cursor }, signal);
+    yield page;
+    cursor = page.cursor ?? undefined;
+  } while (cursor !== undefined);
+}
+
+export const sizeOf = ({ size, value = "" }: Entry): number => size ?? byteLength(value);
+
+/** Reads all keys with a prefix. @throws Error if they exceed the limits of a bulk operation. */
+export async function readAll(prefix: string, revision: number | undefined, signal?: AbortSignal) {
+  const entries: FullEntry[] = [];
+  let bytes = 0;
+  for await (const page of scan({ prefix, revision, count: true }, signal)) {
+    entries.push(...(page.entries as FullEntry[]));
+    for (const entry of page.entries) bytes += entry.key.length + sizeOf(entry);
+    if (page.count! > BULK_KEYS || bytes > BULK_BYTES) throw tooLarge();
+    revision = page.revision;
+  }
+  return { entries, revision: revision! };
+}
+
+export function tooLarge(): Error {
+  const limit = `${formatNumber(BULK_KEYS)} keys and ${formatBytes(BULK_BYTES)}`;
+  return new Error(`The console handles at most ${limit} at a time. Select fewer keys.`);
+}

@@ -1,0 +1,101 @@
+/** Reads and writes many keys in transactions that fit the member's limits. */
+
+import { call, get } from "../../../api/client.ts";
+import { bytesField } from "../../../api/json.ts";
+import { isProblem } from "../../../api/problem.ts";
+import { formatCount } from "../../../text/format.ts";
+import { BATCH_BYTES, BATCH_ITEMS } from "./limits.ts";
+import { byKey, type Existing, invert, type Plan, type PlannedChange, type Step } from "./plans.ts";
+import { type FullEntry, noteWrite } from "./store.ts";
+
+async function inBatches<Item>(
+  items: readonly Item[],
+  sizeOf: (item: Item) => number,
+  send: (batch: Item[]) => Promise<void>,
+): Promise<void> {
+  let maxItems = BATCH_ITEMS;
+  for (let done = 0; done < items.length; ) {
+    let bytes = 0;
+    const batch = items
+      .slice(done, done + maxItems)
+      .filter((item, index) => (bytes += sizeOf(item)) <= BATCH_BYTES || index === 0);
+    try {
+      await send(batch);
+      done += batch.length;
+    } catch (error) {
+      const isTooLarge = isProblem(error, "TooManyOps", "RequestTooLarge", "ResponseTooLarge");
+      if (!isTooLarge || batch.length === 1) throw error;
+      maxItems = batch.length >> 1;
+    }
+  }
+}
+
+export async function readKeys(keys: readonly string[], signal: AbortSignal): Promise<Existing> {
+  const entries: FullEntry[] = [];
+  const read = async (batch: string[]) => {
+    const json = { do: batch.map((key) => bytesField("get", key)) };
+    const { results } = await call<{ results: (FullEntry | null)[] }>("POST", "txn", {
+      json,
+      signal,
+    });
+    entries.push(...results.filter((entry) => entry !== null));
+  };
+  await inBatches(keys, (key) => key.length, read);
+  return byKey(entries);
+}
+
+/**
+ * Applies steps in order, each on the condition that its keys are unchanged.
+ * @param onApplied - receives the inverse of each transaction's steps, also if a later one fails.
+ */
+export function applySteps(
+  steps: readonly Step[],
+  onApplied: (undo: Step[]) => void,
+): Promise<void> {
+  const sizeOf = (step: Step) =>
+    step.reduce((sum, { key, after }) => sum + 2 * key.length + (after?.value.length ?? 0), 0);
+  return inBatches(steps, sizeOf, async (batch) => {
+    const changes = batch.flat();
+    const json = { if: changes.map(conditionOf), do: changes.map(operationOf) };
+    const { revision } = await call<{ revision: number }>("POST", "txn", { json });
+    noteWrite(revision);
+    onApplied(batch.map((step) => invert(step, revision)));
+  });
+}
+
+function conditionOf({ key, before }: PlannedChange) {
+  return { ...bytesField("key", key), revision: before?.revision ?? 0 };
+}
+
+function operationOf({ key, after }: PlannedChange) {
+  if (after === null) return bytesField("delete", key);
+  const lease = after.lease === null ? {} : { lease: after.lease };
+  return { ...bytesField("put", key), ...bytesField("value", after.value), ...lease };
+}
+
+export async function isLeaseAlive(id: string, signal?: AbortSignal): Promise<boolean> {
+  try {
+    await get(`leases/${id}`, {}, signal);
+    return true;
+  } catch (error) {
+    if (isProblem(error, "LeaseNotFound")) return false;
+    throw error;
+  }
+}
+
+/** Restoring a lock or a registration without its lease would make it permanent, so it is skipped. */
+export async function withoutExpiredLeases(
+  steps: readonly Step[],
+  signal: AbortSignal,
+): Promise<Plan> {
+  const expired = new Set<string | null | undefined>();
+  for (const lease of new Set(steps.flat().map(({ after }) => after?.lease))) {
+    if (lease && !(await isLeaseAlive(lease, signal))) expired.add(lease);
+  }
+  const kept = steps.filter((step) => !step.some(({ after }) => expired.has(after?.lease)));
+  const skipped = formatCount(steps.length - kept.length, "key");
+  return {
+    steps: kept,
+    notes: expired.size > 0 ? [`Skipping ${skipped} with an expired lease.`] : [],
+  };
+}

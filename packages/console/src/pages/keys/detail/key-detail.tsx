@@ -1,0 +1,149 @@
+import {
+  CopyPlus,
+  Download,
+  FileX,
+  History,
+  Pencil,
+  RotateCcw,
+  TextCursorInput,
+  Trash2,
+} from "lucide";
+import { canWrite, canWriteAny } from "../../../api/session.ts";
+import { useCommands } from "../../../navigation/commands.ts";
+import { route, setParams } from "../../../navigation/router.ts";
+import { toBytes } from "../../../text/bytes.ts";
+import { formatBytes, formatDuration } from "../../../text/format.ts";
+import { Badge } from "../../../ui/badge.tsx";
+import { Button } from "../../../ui/button.tsx";
+import { Facts } from "../../../ui/layout.tsx";
+import { Menu } from "../../../ui/menu.tsx";
+import { EmptyState, Loaded } from "../../../ui/states.tsx";
+import { Tabs } from "../../../ui/tabs.tsx";
+import { download } from "../../../ui/transfer.ts";
+import { viewedRevision } from "../data/location.ts";
+import { type FullEntry, readKey, sizeOf, useLiveResource } from "../data/store.ts";
+import { copyKeys } from "../edit/copy-keys.tsx";
+import { createKey } from "../edit/create-key.tsx";
+import { deleteKey } from "../edit/delete-keys.tsx";
+import { DraftEditor } from "../edit/draft-editor.tsx";
+import { drafts, setDraft } from "../edit/drafts.ts";
+import { fileNameOf } from "../edit/import-export.tsx";
+import { restoreKey } from "../edit/restore.tsx";
+import { detectFormat } from "../value/formats.ts";
+import { isKubernetesValue } from "../value/kubernetes.ts";
+import { inputOf } from "../value/value-input.tsx";
+import { DetailHeader } from "./detail-header.tsx";
+import { HistoryPanel } from "./history-panel.tsx";
+import { ValuePanel } from "./value-panel.tsx";
+
+const TABS = [
+  { id: "value", title: "Value" },
+  { id: "history", title: "History" },
+] as const;
+
+const showTab = (tab: string) =>
+  setParams({ tab: tab === "value" ? undefined : tab, from: undefined, to: undefined });
+
+export function KeyDetail({ name: key }: { name: string }) {
+  const revision = viewedRevision();
+  const resource = useLiveResource((signal) => readKey(key, revision, signal), [revision]);
+  const entry = resource.data;
+  const tab = route.value.params["tab"] === "history" ? "history" : "value";
+  const draft = revision === undefined ? drafts.value.get(key) : undefined;
+  const isKubernetes = Boolean(entry && isKubernetesValue(key, entry.value));
+  const isWritable = canWrite(key) && !isKubernetes;
+  const isPresent = Boolean(entry) && revision === undefined;
+  const canEdit = isPresent && isWritable && draft === undefined;
+  const edit = () => {
+    setDraft(key, { base: entry!, input: inputOf(entry!.value, detectFormat(key, entry!.value)) });
+    showTab("value");
+  };
+  const copy = (isMove: boolean) => () => copyKeys({ kind: "key", source: key, isMove });
+  const actions = [
+    Boolean(entry) && {
+      title: "Download the value",
+      icon: Download,
+      run: () => download(fileNameOf(key), [toBytes(entry!.value)]),
+    },
+    isPresent &&
+      !isKubernetes &&
+      canWriteAny() && { title: "Copy to another key", icon: CopyPlus, run: copy(false) },
+    canEdit && { title: "Rename key", icon: TextCursorInput, run: copy(true) },
+    canEdit && { title: "Delete key", icon: Trash2, isDanger: true, run: () => deleteKey(key) },
+  ];
+  useCommands([
+    canEdit && { title: "Edit the value", icon: Pencil, shortcut: "e", run: edit },
+    {
+      title: "Show the key's history",
+      icon: History,
+      shortcut: "h",
+      run: () => showTab("history"),
+    },
+    ...actions,
+  ]);
+  const missing = (
+    <EmptyState
+      icon={FileX}
+      title={
+        revision ? `This key did not exist at revision ${revision}` : "This key does not exist"
+      }
+      actions={
+        <>
+          <Button onClick={() => showTab("history")}>Show its history</Button>
+          {isWritable && !revision && <Button onClick={() => createKey(key)}>Create it</Button>}
+        </>
+      }
+    >
+      A deleted key can be restored until its history is compacted.
+    </EmptyState>
+  );
+  const content = (current: FullEntry | null) => {
+    if (tab === "history") return <HistoryPanel name={key} canRestore={isWritable} />;
+    if (draft !== undefined) return <DraftEditor draft={draft} current={current} />;
+    return current === null ? missing : <ValuePanel entry={current} />;
+  };
+  return (
+    <>
+      <DetailHeader path={key}>
+        {isKubernetes && <Badge tone="accent">Kubernetes</Badge>}
+        {isPresent && !isWritable && <Badge>Read-only</Badge>}
+        {canEdit && (
+          <Button icon={Pencil} onClick={edit}>
+            Edit
+          </Button>
+        )}
+        {entry && revision && isWritable && (
+          <Button icon={RotateCcw} onClick={() => restoreKey(key, entry.revision)}>
+            Restore
+          </Button>
+        )}
+        <Menu label="Key actions" items={actions} />
+      </DetailHeader>
+      <Loaded resource={resource}>
+        {(current) => (
+          <>
+            {current && <EntryFacts entry={current} />}
+            <Tabs label="Key" tabs={TABS} selected={tab} onSelect={showTab} />
+            {content(current)}
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function EntryFacts({ entry }: { entry: FullEntry }) {
+  const { revision, createRevision, version, lease, ttl } = entry;
+  const remaining = ttl ? `, ${formatDuration(1000 * ttl)} left` : "";
+  return (
+    <Facts
+      items={[
+        ["Revision", revision],
+        ["Created", createRevision],
+        ["Version", version],
+        ["Size", formatBytes(sizeOf(entry))],
+        ["Lease", lease === null ? "None" : lease + remaining],
+      ]}
+    />
+  );
+}

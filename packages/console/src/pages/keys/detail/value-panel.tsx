@@ -1,0 +1,64 @@
+import { Copy } from "lucide";
+import { useMemo, useState } from "preact/hooks";
+import { isUtf8 } from "../../../text/bytes.ts";
+import { Button } from "../../../ui/button.tsx";
+import { Notice } from "../../../ui/states.tsx";
+import { Tabs } from "../../../ui/tabs.tsx";
+import { copyText } from "../../../ui/transfer.ts";
+import type { FullEntry } from "../data/store.ts";
+import { Editor } from "../value/editor.tsx";
+import { detectFormat, displayText, type Format } from "../value/formats.ts";
+import { encryptionProvider, parseKubernetes } from "../value/kubernetes.ts";
+import { KubernetesView } from "../value/kubernetes-view.tsx";
+import { isSecret, Masked } from "../value/masked.tsx";
+import { useYaml } from "../value/use-yaml.ts";
+import { FORMAT_TABS } from "../value/value-input.tsx";
+
+/** Shows a value without changing it. */
+export function ValuePanel({ entry: { key, value } }: { entry: Pick<FullEntry, "key" | "value"> }) {
+  const object = useMemo(() => parseKubernetes(key, value), [value]);
+  const detected = useMemo(() => (object ? "object" : detectFormat(key, value)), [value]);
+  const [chosen, setChosen] = useState<Format | "object" | null>(null);
+  const view = chosen === null || (chosen === "object" && !object) ? detected : chosen;
+  const hexWidth = innerWidth > 1200 ? 16 : 8;
+  const yaml = useYaml(view === "yaml" && detectFormat(key, value) === "json", value);
+  const text = useMemo(
+    () =>
+      view === "object" ? "" : (yaml?.jsonToYaml(value) ?? displayText(value, view, hexWidth)),
+    [value, view, yaml],
+  );
+  const provider = encryptionProvider(value);
+  return (
+    <div class="stack value-panel">
+      <div class="row">
+        <Tabs<Format | "object">
+          label="Format"
+          isSegmented
+          tabs={[object !== null && { id: "object", title: "Object" }, ...FORMAT_TABS]}
+          selected={view}
+          onSelect={setChosen}
+        />
+        <span class="grow" />
+        {value === "" && <span class="muted">The value is empty.</span>}
+        {value !== "" && isUtf8(value) && (
+          <Button
+            variant="ghost"
+            icon={Copy}
+            label="Copy the value"
+            onClick={() => copyText(value, "value")}
+          />
+        )}
+      </div>
+      {provider && (
+        <Notice>The Kubernetes API server has encrypted this object with {provider}.</Notice>
+      )}
+      {view === "object" ? (
+        <KubernetesView object={object!} />
+      ) : (
+        <Masked isMasked={isSecret(key, value)}>
+          <Editor label="Value" text={text} format={view} />
+        </Masked>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,150 @@
+/** Edits a key with compare-and-set, and resolves conflicts. */
+
+import { useMemo, useState } from "preact/hooks";
+import { call } from "../../../api/client.ts";
+import { useAction } from "../../../api/hooks.ts";
+import { isProblem } from "../../../api/problem.ts";
+import { toBytes } from "../../../text/bytes.ts";
+import { Button } from "../../../ui/button.tsx";
+import { Dialog } from "../../../ui/dialog.tsx";
+import { ErrorState, Notice } from "../../../ui/states.tsx";
+import { toast } from "../../../ui/toast.tsx";
+import { type FullEntry, noteWrite, readKey } from "../data/store.ts";
+import { merge } from "../value/line-diff.ts";
+import { ValueDiff } from "../value/value-diff.tsx";
+import { inputOf, ValueInput, valueOfInput } from "../value/value-input.tsx";
+import { type Draft, setDraft } from "./drafts.ts";
+
+/** Returns the revision of the write, or null if the key is no longer `expected`. */
+async function compareAndSet(key: string, expected: FullEntry | null, value: string) {
+  try {
+    const { revision } = await call<{ revision: number }>("PUT", "keys", {
+      query: { key, lease: expected ? "keep" : undefined },
+      headers: expected ? { "If-Match": `"${expected.revision}"` } : { "If-None-Match": "*" },
+      body: toBytes(value),
+    });
+    return revision;
+  } catch (error) {
+    if (isProblem(error, "PreconditionFailed")) return null;
+    throw error;
+  }
+}
+
+export function DraftEditor({ draft, current }: { draft: Draft; current: FullEntry | null }) {
+  const { base, input } = draft;
+  const { key } = base;
+  const value = useMemo(() => valueOfInput(input), [input]);
+  const [conflict, setConflict] = useState<{ theirs: FullEntry | null } | null>(null);
+  const discard = () => setDraft(key, null);
+  const save = useAction(async (expected: FullEntry | null) => {
+    let revision = await compareAndSet(key, expected, value!);
+    if (revision === null) {
+      const theirs = await readKey(key);
+      // The values are equal if an earlier attempt timed out but was applied.
+      if (theirs?.value !== value) return setConflict({ theirs });
+      revision = theirs.revision;
+    }
+    noteWrite(revision);
+    discard();
+    toast(`Saved at revision ${revision}`);
+  });
+  const canSave = value !== null && value !== base.value;
+  const onKeyDown = (event: KeyboardEvent) => {
+    if (event.key !== "s" || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    if (canSave) save.run(base);
+  };
+  const actions = (
+    <div class="row">
+      <Button onClick={discard}>{canSave ? "Discard" : "Cancel"}</Button>
+      <Button
+        variant="primary"
+        title="Ctrl+S"
+        disabled={!canSave}
+        isPending={save.isPending}
+        onClick={() => save.run(base)}
+      >
+        Save
+      </Button>
+    </div>
+  );
+  const onMerge = (theirs: FullEntry, merged: string) => {
+    setDraft(key, { base: theirs, input: inputOf(merged, input.format) });
+    setConflict(null);
+  };
+  return (
+    // biome-ignore lint/a11y/noStaticElementInteractions: handles a shortcut of the controls inside
+    <div class="stack value-panel" onKeyDown={onKeyDown}>
+      <ValueInput
+        input={input}
+        onInput={(next) => setDraft(key, { base, input: next })}
+        autofocus
+        actions={actions}
+      />
+      {(current === null || current.revision > base.revision) && !save.isPending && (
+        <Notice tone="warning">
+          This key has been {current ? "changed" : "deleted"} since you started editing.
+        </Notice>
+      )}
+      {conflict === null ? (
+        <ErrorState error={save.error} />
+      ) : (
+        <ConflictDialog
+          base={base}
+          mine={value!}
+          theirs={conflict.theirs}
+          error={save.error}
+          onOverwrite={() => save.run(conflict.theirs)}
+          onMerge={onMerge}
+          onDiscard={discard}
+          onClose={() => setConflict(null)}
+        />
+      )}
+    </div>
+  );
+}
+
+interface ConflictDialogProps {
+  base: FullEntry;
+  mine: string;
+  theirs: FullEntry | null;
+  error: unknown;
+  onOverwrite(): void;
+  onMerge(theirs: FullEntry, merged: string): void;
+  onDiscard(): void;
+  onClose(): void;
+}
+
+function ConflictDialog(props: ConflictDialogProps) {
+  const { base, mine, theirs } = props;
+  const merged = useMemo(() => theirs && merge(base.value, mine, theirs.value), [theirs]);
+  const footer = (
+    <>
+      <Button onClick={props.onDiscard}>Discard my edit</Button>
+      <Button variant="danger" onClick={props.onOverwrite}>
+        {theirs ? "Overwrite" : "Create it again"}
+      </Button>
+      {merged !== null && (
+        <Button variant="primary" onClick={() => props.onMerge(theirs!, merged)}>
+          Merge and review
+        </Button>
+      )}
+    </>
+  );
+  return (
+    <Dialog
+      title="This key changed while you were editing"
+      isWide
+      footer={footer}
+      onClose={props.onClose}
+    >
+      <p class="muted">
+        {theirs
+          ? `Nothing was saved. The lines marked − are stored at revision ${theirs.revision}, and those marked + are yours.`
+          : "Nothing was saved, because the key has been deleted."}
+      </p>
+      <ValueDiff name={base.key} before={theirs?.value} after={mine} />
+      <ErrorState error={props.error} />
+    </Dialog>
+  );
+}

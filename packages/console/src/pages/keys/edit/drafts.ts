@@ -1,0 +1,25 @@
+/** Unsaved edits. They survive navigation within the console, and the browser warns before a reload. */
+
+import { signal } from "@preact/signals";
+import type { FullEntry } from "../data/store.ts";
+import { type Input, valueOfInput } from "../value/value-input.tsx";
+
+export interface Draft {
+  /** The entry that the edit started from. */
+  readonly base: FullEntry;
+  readonly input: Input;
+}
+
+export const drafts = signal<ReadonlyMap<string, Draft>>(new Map());
+
+export function setDraft(key: string, draft: Draft | null): void {
+  const next = new Map(drafts.value);
+  if (draft === null) next.delete(key);
+  else next.set(key, draft);
+  drafts.value = next;
+}
+
+addEventListener("beforeunload", (event) => {
+  const isChanged = ({ base, input }: Draft) => valueOfInput(input) !== base.value;
+  if ([...drafts.value.values()].some(isChanged)) event.preventDefault();
+});

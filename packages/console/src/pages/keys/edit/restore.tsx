@@ -1,0 +1,48 @@
+/** Restores earlier values as new writes, so that the history is kept. */
+
+import { href, navigate } from "../../../navigation/router.ts";
+import { SafeText } from "../../../ui/safe-text.tsx";
+import { byKey, restoreSteps, writeSteps } from "../data/plans.ts";
+import { type FullEntry, readAll, readHistory } from "../data/store.ts";
+import { isLeaseAlive, readKeys, withoutExpiredLeases } from "../data/transactions.ts";
+import { openPlanDialog } from "./plan-dialog.tsx";
+
+/** @param revision - a revision at which the key was written. */
+export function restoreKey(key: string, revision: number): void {
+  openPlanDialog({
+    title: `Restore the value of revision ${revision}`,
+    submitLabel: "Restore",
+    async plan(signal) {
+      const { changes } = await readHistory(key, { before: revision + 1, limit: 1 }, signal);
+      if (changes[0]?.revision !== revision) throw new Error("This revision has been compacted.");
+      const past = changes[0] as FullEntry;
+      const existing = await readKeys([key], signal);
+      const hasExpired =
+        existing.size === 0 && past.lease !== null && !(await isLeaseAlive(past.lease, signal));
+      return {
+        steps: writeSteps([hasExpired ? { ...past, lease: null } : past], existing),
+        notes: hasExpired ? ["Its lease has expired, so the restored key will be permanent."] : [],
+      };
+    },
+    onApplied: () => navigate(href("keys", { key })),
+  });
+}
+
+/** @param options.keepsNewer - only recreates missing keys, which undoes a deletion. */
+export function restorePrefix(prefix: string, revision: number, { keepsNewer = false } = {}): void {
+  openPlanDialog({
+    title: (
+      <SafeText text={`Restore ${prefix || "all keys"} to revision ${revision}`} maxLength={200} />
+    ),
+    submitLabel: "Restore",
+    async plan(signal) {
+      const { entries: past } = await readAll(prefix, revision, signal);
+      const existing = byKey((await readAll(prefix, undefined, signal)).entries);
+      const steps = restoreSteps(past, existing).filter(
+        ([change]) => !keepsNewer || change!.before === null,
+      );
+      return await withoutExpiredLeases(steps, signal);
+    },
+    onApplied: () => navigate(href("keys", { prefix })),
+  });
+}

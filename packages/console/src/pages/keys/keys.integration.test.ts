@@ -1,0 +1,301 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { describe, test } from "node:test";
+import type { Page } from "playwright-core";
+import { parseJson } from "../../api/json.ts";
+import type { Entry, RangePage } from "../../api/types.ts";
+import { assertAccessible, skipWithoutBrowser } from "../../testing/browser.ts";
+import { ALICE, ConsoleCluster } from "../../testing/console-cluster.ts";
+import { kubernetesObject } from "../../testing/kubernetes-objects.ts";
+import { queryString } from "../../text/bytes.ts";
+
+const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
+const editor = (page: Page) => page.getByRole("textbox", { name: "Value" });
+const row = (page: Page, name: string | RegExp) => page.getByRole("treeitem", { name });
+const shows = (page: Page, text: string | RegExp) => page.getByText(text).first().waitFor();
+
+async function choose(page: Page, menu: string, item: string): Promise<void> {
+  await button(page, menu).click();
+  await page.getByRole("menuitem", { name: item }).click();
+}
+
+async function submit(page: Page, name: string): Promise<void> {
+  await page.getByRole("dialog").getByRole("button", { name, exact: true }).click();
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+}
+
+async function undo(page: Page, label = "Undo"): Promise<void> {
+  await button(page, "Undo").last().click();
+  await submit(page, label);
+}
+
+const numbered = (prefix: string, count: number) =>
+  Object.fromEntries(
+    Array.from({ length: count }, (_, i) => [`${prefix}${1000 + i}`, `value ${i}`]),
+  );
+
+describe("Keys and Changes pages", { skip: skipWithoutBrowser }, () => {
+  // Fewer than the operations in one batch of a rename, so that the console must split it.
+  const fixture = ConsoleCluster.forSuite(["--max-txn-ops=100"]);
+  const stored = async (prefix: string) => {
+    const response = await fixture.fetch("GET", `range${queryString({ prefix, limit: 1000 })}`);
+    const { entries } = parseJson<RangePage>(await response.text());
+    return Object.fromEntries(entries.map(({ key, value }) => [key, value]));
+  };
+
+  test("a key is created, edited with its lease and line endings, deleted and restored", async (t) => {
+    const page = await fixture.open(t, "keys");
+    await button(page, "Create a key").click();
+    await page.getByLabel("Key", { exact: true }).fill("crud/a");
+    await page.getByLabel("Time to live").fill("1h");
+    await page
+      .locator("input[type=file]")
+      .setInputFiles({ name: "a.txt", mimeType: "text/plain", buffer: Buffer.from("one\r\ntwo") });
+    await shows(page, "two");
+    await assertAccessible(page);
+    await submit(page, "Create");
+    await button(page, "Edit").click();
+    await editor(page).press("Control+End");
+    await page.keyboard.type("\nthree");
+    await page.keyboard.press("Control+s");
+    await shows(page, "Saved at revision");
+    const { value, lease } = await fixture.api<Entry>("GET", "keys/crud/a?format=json");
+    assert.deepEqual([value, typeof lease], ["one\r\ntwo\r\nthree", "string"]);
+    await choose(page, "Key actions", "Delete key");
+    await submit(page, "Delete");
+    assert.deepEqual(await stored("crud/"), {});
+    await undo(page);
+    assert.equal((await fixture.api<Entry>("GET", "keys/crud/a?format=json")).lease, lease);
+  });
+
+  test("a conflicting edit shows a diff, and can be merged or forced", async (t) => {
+    await fixture.put({ conflict: "a\nb\nc\nd\n" });
+    const page = await fixture.open(t, "keys?key=conflict");
+    const editAgainst = async (mine: string, theirs: string) => {
+      await button(page, "Edit").click();
+      await button(page, "Save").waitFor();
+      await editor(page).press("Control+Home");
+      await page.keyboard.type(mine);
+      await fixture.put({ conflict: theirs });
+      await button(page, "Save").click();
+      await page.getByRole("dialog").waitFor();
+      assert.deepEqual(await stored("conflict"), { conflict: theirs });
+    };
+    await editAgainst("1", "a\nb\nc\nD\n");
+    assert.deepEqual(await page.locator(".diff-line.removed bdi").allTextContents(), ["a", "D"]);
+    await assertAccessible(page);
+    await submit(page, "Merge and review");
+    await button(page, "Save").click();
+    await button(page, "Edit").waitFor();
+    assert.deepEqual(await stored("conflict"), { conflict: "1a\nb\nc\nD\n" });
+    await editAgainst("2", "other");
+    assert.equal(await button(page, "Merge and review").count(), 0);
+    await submit(page, "Overwrite");
+    assert.deepEqual(await stored("conflict"), { conflict: "21a\nb\nc\nD\n" });
+  });
+
+  test("the tree is virtualized, and supports the keyboard, completion, search and other delimiters", async (t) => {
+    await fixture.put({ ...numbered("many/", 900), "colon:a:b": "needle" });
+    const page = await fixture.open(t, "keys?key=many/1800");
+    await page.getByRole("treeitem", { name: "1800", selected: true }).waitFor();
+    await page.getByRole("tree").press("ArrowDown");
+    await page.keyboard.press("Enter");
+    await shows(page, "value 801");
+    await row(page, "Show from the first key").click();
+    await row(page, "1000").waitFor();
+    assert.ok((await page.getByRole("treeitem").count()) < 60);
+    await page.getByRole("tree").press("/");
+    await page.keyboard.type("man");
+    await page.getByRole("option", { name: "many/" }).waitFor();
+    await page.keyboard.press("Tab");
+    await page.keyboard.type("1234\n");
+    await shows(page, "value 234");
+    await page.getByRole("combobox").fill("NEEDLE");
+    await page.getByRole("option", { name: "Search names and values" }).click();
+    await page.getByRole("option", { name: "colon:a:b" }).click();
+    await shows(page, "1 match");
+    await assertAccessible(page);
+    await button(page, "Close search").click();
+    await choose(page, "More actions", "Change the delimiter");
+    await page.getByRole("textbox", { name: "Delimiter" }).fill(":");
+    await submit(page, "Apply");
+    await page.getByRole("treeitem", { name: /^b/, level: 3 }).waitFor();
+  });
+
+  test("a search pauses at its limit and continues without repeats", async (t) => {
+    await fixture.put(numbered("wide/", 2100));
+    const page = await fixture.open(t, "keys?search=wide&under=wide/");
+    await shows(page, "2,000 matches");
+    await button(page, "Continue").click();
+    await shows(page, "2,100 matches in 2,100 keys");
+  });
+
+  test("bulk changes are previewed, fail if a key has changed, and can be undone", async (t) => {
+    const original = numbered("bulk/", 150);
+    await fixture.put(original);
+    const page = await fixture.open(t, "keys?prefix=bulk/");
+    await choose(page, "Prefix actions", "Rename prefix");
+    await page.getByLabel("New prefix").fill("moved/");
+    await shows(page, "150 to create");
+    await assertAccessible(page);
+    original["bulk/1000"] = "changed after the preview";
+    await fixture.put({ "bulk/1000": original["bulk/1000"] });
+    await button(page, "Rename").click();
+    await shows(page, "A key has changed since the preview");
+    assert.deepEqual(await stored("moved/"), {});
+    await submit(page, "Rename");
+    assert.deepEqual(Object.values(await stored("moved/")), Object.values(original));
+    assert.deepEqual(await stored("bulk/"), {});
+    await undo(page);
+    assert.deepEqual([await stored("bulk/"), await stored("moved/")], [original, {}]);
+    await row(page, "bulk").click();
+    await choose(page, "Prefix actions", "Delete prefix");
+    await submit(page, "Delete 150 keys");
+    assert.deepEqual(await stored("bulk/"), {});
+    await undo(page, "Restore");
+    assert.deepEqual(await stored("bulk/"), original);
+  });
+
+  test("binary keys and values survive an export, an import and a hex edit", async (t) => {
+    const original = { "bin/\udcff\0": "\udc80\0\r\n", "bin/../ü +%": "\ufefftext" };
+    await fixture.put(original);
+    const page = await fixture.open(t, "keys?prefix=bin/");
+    const download = page.waitForEvent("download");
+    await choose(page, "Prefix actions", "Export these keys");
+    const buffer = readFileSync(await (await download).path());
+    await fixture.api("DELETE", "range?prefix=bin/");
+    await choose(page, "More actions", "Import keys");
+    const file = { name: "keys.json", mimeType: "application/json" };
+    await page.getByLabel("JSON file").setInputFiles({ ...file, buffer: Buffer.from("{") });
+    await shows(page, "The file is not valid JSON");
+    await page.getByLabel("JSON file").setInputFiles({ ...file, buffer });
+    await submit(page, "Import");
+    assert.deepEqual(await stored("bin/"), original);
+    await row(page, /xff/).click();
+    await button(page, "Edit").click();
+    await button(page, "Save").waitFor();
+    await editor(page).fill("fe 00");
+    await button(page, "Save").click();
+    await shows(page, "Saved at revision");
+    assert.equal((await stored("bin/"))["bin/\udcff\0"], "\udcfe\0");
+  });
+
+  test("any two revisions are compared, and a key or a prefix is restored", async (t) => {
+    const first = await fixture.put({ "past/a": "first", "past/b": "b" });
+    await fixture.put({ "past/a": "second", "past/c": "c" });
+    await fixture.put({ "past/a": "third" });
+    const page = await fixture.open(t, "keys?key=past/a&tab=history");
+    await page.getByLabel("Compare with").selectOption(String(first));
+    await page.locator(".diff-line.removed", { hasText: "first" }).waitFor();
+    await page.locator(".diff-line.added", { hasText: "third" }).waitFor();
+    await assertAccessible(page);
+    await button(page, `Restore ${first}`).click();
+    await submit(page, "Restore");
+    await fixture.api("DELETE", "keys/past/b");
+    assert.deepEqual(await stored("past/"), { "past/a": "first", "past/c": "c" });
+    await button(page, "Browse an earlier revision").click();
+    await page.getByRole("spinbutton", { name: "Revision" }).fill(String(first));
+    await page.keyboard.press("Enter");
+    await row(page, /^b 1 B/).waitFor();
+    await row(page, "past").click();
+    await button(page, "Restore").click();
+    await submit(page, "Restore");
+    assert.deepEqual(await stored("past/"), { "past/a": "first", "past/b": "b" });
+    await fixture.api("POST", "rpc/kv/compaction", { revision: first + 2, physical: true });
+    await page.goto(fixture.url(`keys?key=past/a&revision=${first}`));
+    await shows(page, "History is compacted");
+  });
+
+  test("markup, control characters and right-to-left text are displayed as text", async (t) => {
+    const markup = '<img src=x onerror="alert(1)"><script>alert(2)';
+    const text = `${markup}\u202egpj.exe\x1b[31m שלום`;
+    const expected = `${markup}\\u{202e}gpj.exe\\x1b[31m שלום`;
+    await fixture.put({ [`text/${text}`]: text });
+    const page = await fixture.open(t, `keys${queryString({ key: `text/${text}` })}`);
+    const displays = async (selector: string) => {
+      await page.locator(selector, { hasText: expected }).first().waitFor();
+      assert.equal(await page.locator("body :is(img, script):not(.cm-widgetBuffer)").count(), 0);
+      assert.doesNotMatch(await page.locator("body").innerText(), /\u202e/);
+    };
+    for (const selector of ["[role=treeitem]", "h2", ".cm-line"]) await displays(selector);
+    await choose(page, "Key actions", "Delete key");
+    for (const selector of ["summary", ".diff-line"]) await displays(selector);
+    await page.keyboard.press("Escape");
+    await page.getByRole("link", { name: "Changes" }).click();
+    await displays(".feed-extra");
+  });
+
+  test("a Kubernetes secret is read-only and masked, and v2 keys have a tab", async (t) => {
+    const key = "/registry/secrets/default/db";
+    await fixture.put({
+      [key]: kubernetesObject("Secret", "db", { tier: "backend" }, { password: "hunter2" }),
+    });
+    await fetch(`${fixture.member.clientUrl}/v2/keys/dir/old?value=v2-value`, { method: "PUT" });
+    const page = await fixture.open(t, `keys?key=${key}`);
+    await shows(page, "tier=backend");
+    assert.doesNotMatch(await page.content(), /hunter2/);
+    assert.equal(await button(page, "Edit").count(), 0);
+    await button(page, "Reveal").click();
+    await shows(page, "hunter2");
+    await page.getByRole("link", { name: "/", exact: true }).click();
+    await choose(page, "Prefix actions", "Delete prefix");
+    await shows(page, "Kubernetes objects are read-only");
+    assert.ok(await button(page, "Delete 1 key").isDisabled());
+    await page.keyboard.press("Escape");
+    await page.getByRole("tab", { name: "v2 keys" }).click();
+    for (const name of ["dir", "old"]) await page.getByRole("link", { name }).click();
+    await shows(page, "v2-value");
+  });
+
+  test("the feed misses nothing across a pause and a restart of its member", async (t) => {
+    const page = await fixture.open(t, "changes?prefix=feed/");
+    const keys = () => page.locator("[role=option] > :nth-child(3)").allTextContents();
+    await fixture.put({ "feed/1": "a", "other/1": "a" });
+    await shows(page, "feed/1");
+    await button(page, "Pause").click();
+    await shows(page, "Paused");
+    await fixture.put({ "feed/2": "a" });
+    assert.deepEqual(await keys(), ["feed/1"]);
+    await button(page, "Resume").click();
+    await shows(page, "feed/2");
+    await fixture.member.kill();
+    await shows(page, "Connecting");
+    fixture.member.launch();
+    await fixture.member.serving();
+    await fixture.put({ "feed/3": "wanted" });
+    await shows(page, "feed/3");
+    assert.deepEqual(await keys(), ["feed/3", "feed/2", "feed/1"]);
+    await page.getByRole("searchbox").fill("wanted");
+    await shows(page, /^1 change$/);
+    await page.getByRole("option").click();
+    await page.locator(".diff-line.added", { hasText: "wanted" }).waitFor();
+  });
+
+  test("a restricted user sees only what they may use, and keeps a draft when the token expires", async (t) => {
+    await fixture.put({ "app/a": "1", "shared/b": "2", "private/c": "3" });
+    await fixture.enableAuth();
+    const page = await fixture.open(t, "keys?key=shared/b", { user: ALICE });
+    await shows(page, "Read-only");
+    await row(page, "app").click();
+    assert.deepEqual(await page.getByRole("treeitem", { level: 1 }).allTextContents(), [
+      "app",
+      "shared",
+    ]);
+    await row(page, /^a 1 B/).click();
+    await button(page, "Edit").click();
+    await button(page, "Save").waitFor();
+    await editor(page).fill("draft");
+    // Changing a password invalidates the user's tokens.
+    await fixture.api("POST", "rpc/auth/user/changepw", { name: ALICE.name, password: "new" });
+    await page.keyboard.press("Control+s");
+    await page.getByLabel("Password").fill("new");
+    await button(page, "Sign in").click();
+    await page.getByRole("dialog").waitFor({ state: "detached" });
+    await page.keyboard.press("Control+s");
+    await shows(page, "Saved at revision");
+    assert.deepEqual(await stored("app/"), { "app/a": "draft" });
+    await page.getByRole("link", { name: "Changes" }).click();
+    await shows(page, "shared/b");
+    assert.doesNotMatch(await page.locator("main").innerText(), /private/);
+  });
+});

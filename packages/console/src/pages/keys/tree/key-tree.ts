@@ -1,0 +1,192 @@
+/** The loaded part of the key tree. Each level holds one contiguous window of its children. */
+
+import { computed, signal } from "@preact/signals";
+import type { RangePage } from "../../../api/types.ts";
+import { compareKeys, prefixEnd } from "../../../text/bytes.ts";
+
+export interface TreeNode {
+  readonly kind: "prefix" | "key";
+  readonly path: string;
+  readonly size?: number | undefined;
+  readonly hasLease?: boolean;
+}
+
+export interface TreeRow extends Omit<TreeNode, "kind"> {
+  /** `earlier` and `more` stand for the children before and after the window. */
+  readonly kind: TreeNode["kind"] | "earlier" | "more";
+  readonly parent: string;
+  readonly depth: number;
+}
+
+interface Level {
+  nodes: readonly TreeNode[];
+  /** The window starts here. The empty string is the start of the level. */
+  start: string;
+  /** The window ends before this key, or at the end of the level if null. */
+  end: string | null;
+  /** Small levels list prefixes first. Paged ones must keep the order of the keys. */
+  isPaged: boolean;
+  /** The revision and the start of the latest read. */
+  lastRead: { readonly revision: number; readonly from: string };
+  /** Reads of one level run in sequence, so that an older page never replaces a newer one. */
+  queue: Promise<void>;
+}
+
+export type ListLevel = (prefix: string, from: string) => Promise<RangePage>;
+
+export const rowId = ({ kind, path }: Pick<TreeRow, "kind" | "path">): string => `${kind} ${path}`;
+
+export class KeyTree {
+  readonly #list: ListLevel;
+  readonly #levels = new Map<string, Level>();
+  readonly #expanded = new Set<string>();
+  readonly #version = signal(0);
+  /** The error of the latest read. */
+  readonly error = signal<unknown>(undefined);
+  readonly rows = computed(() => {
+    void this.#version.value;
+    const rows: TreeRow[] = [];
+    this.#addRows(rows, "", 0);
+    return rows;
+  });
+
+  constructor(list: ListLevel) {
+    this.#list = list;
+  }
+
+  isExpanded(prefix: string): boolean {
+    return this.#expanded.has(prefix);
+  }
+
+  setExpanded(prefix: string, isExpanded: boolean): void {
+    if (isExpanded) this.#expanded.add(prefix);
+    else this.#expanded.delete(prefix);
+    this.#version.value++;
+  }
+
+  /** Loads the next page of a level. Calls that overlap load it once. */
+  loadMore(prefix: string): Promise<void> {
+    const { end } = this.#level(prefix);
+    return this.#read(prefix, (level) => (level.end === end ? end : null));
+  }
+
+  loadFromStart(prefix: string): Promise<void> {
+    return this.#read(prefix, () => "");
+  }
+
+  /** Expands `ancestors`, and moves each level's window so that it contains the way to `path`. */
+  async reveal(ancestors: readonly string[], path: string): Promise<void> {
+    for (const prefix of ancestors) this.setExpanded(prefix, true);
+    const include = async (prefix: string, child: string) => {
+      await this.#read(prefix, ({ end }) => (end === "" ? "" : null));
+      await this.#read(prefix, (level) => (covers(level, child) ? null : child));
+    };
+    await Promise.all(["", ...ancestors].map((prefix, i) => include(prefix, ancestors[i] ?? path)));
+  }
+
+  /** Rereads the parts of the levels that `rows` show, unless they were read at `revision`. */
+  async refresh(rows: readonly TreeRow[], revision: number): Promise<void> {
+    const starts = new Map<string, string>();
+    for (const { kind, parent, path } of rows) {
+      if ((kind === "key" || kind === "prefix") && !starts.has(parent)) starts.set(parent, path);
+    }
+    const expanded = rows.filter(({ kind, path }) => kind === "prefix" && this.isExpanded(path));
+    const prefixes = new Set(["", ...starts.keys(), ...expanded.map(({ path }) => path)]);
+    const refreshLevel = (prefix: string) =>
+      this.#read(prefix, ({ isPaged, nodes, start, lastRead }) => {
+        const first = starts.get(prefix);
+        const from = isPaged && first !== undefined && first !== nodes[0]?.path ? first : start;
+        return lastRead.revision >= revision && lastRead.from === from ? null : from;
+      });
+    await Promise.all([...prefixes].map(refreshLevel));
+  }
+
+  #level(prefix: string): Level {
+    const lastRead = { revision: -1, from: "" };
+    const level = this.#levels.get(prefix) ?? {
+      nodes: [],
+      start: "",
+      end: "",
+      isPaged: false,
+      lastRead,
+      queue: Promise.resolve(),
+    };
+    this.#levels.set(prefix, level);
+    return level;
+  }
+
+  /** @param startOf - returns where to read from once earlier reads have finished, or null to skip. */
+  #read(prefix: string, startOf: (level: Level) => string | null): Promise<void> {
+    const level = this.#level(prefix);
+    level.queue = level.queue.then(async () => {
+      const from = startOf(level);
+      if (from === null) return;
+      try {
+        const page = await this.#list(prefix, from);
+        const isFirst = level.end === "";
+        mergePage(level, from, page);
+        const [only, second] = level.nodes;
+        if (isFirst && only?.kind === "prefix" && !second) this.#expanded.add(only.path);
+        this.error.value = undefined;
+        this.#version.value++;
+      } catch (error) {
+        this.error.value = error;
+      }
+    });
+    return level.queue;
+  }
+
+  #addRows(rows: TreeRow[], parent: string, depth: number): void {
+    const { nodes, start, end, isPaged } = this.#level(parent);
+    const rank = ({ kind }: TreeNode) => Number(kind === "key");
+    if (start !== "") rows.push({ kind: "earlier", path: parent, parent, depth });
+    for (const node of isPaged ? nodes : nodes.toSorted((a, b) => rank(a) - rank(b))) {
+      rows.push({ ...node, parent, depth });
+      if (node.kind === "prefix" && this.isExpanded(node.path))
+        this.#addRows(rows, node.path, depth + 1);
+    }
+    if (end !== null) rows.push({ kind: "more", path: parent, parent, depth });
+  }
+}
+
+function covers({ start, end }: Level, key: string): boolean {
+  return compareKeys(start, key) <= 0 && (end === null || compareKeys(key, end) < 0);
+}
+
+/** Replaces the part of the window that the page covers, or the whole window if they do not touch. */
+function mergePage(level: Level, from: string, page: RangePage): void {
+  const fresh = [
+    ...page.prefixes.map((path): TreeNode => ({ kind: "prefix", path })),
+    ...page.entries.map(
+      ({ key, size, lease }): TreeNode => ({
+        kind: "key",
+        path: key,
+        size,
+        hasLease: lease !== null,
+      }),
+    ),
+  ].sort((a, b) => compareKeys(a.path, b.path));
+  const last = fresh.at(-1);
+  const afterLast = last?.kind === "prefix" ? prefixEnd(last.path)! : `${last?.path}\0`;
+  const end = page.cursor === null ? null : afterLast;
+  if (!covers(level, from) && from !== level.end)
+    Object.assign(level, { nodes: [], start: from, end: from });
+  const { nodes } = level;
+  const keepsTail = end !== null && covers(level, end);
+  const tail = keepsTail ? nodes.slice(countBefore(nodes, end)) : [];
+  level.nodes = nodes.slice(0, countBefore(nodes, from)).concat(fresh, tail);
+  if (!keepsTail) level.end = end;
+  level.isPaged = from !== "" || end !== null;
+  level.lastRead = { revision: page.revision, from };
+}
+
+/** Binary search for the number of nodes that sort before `key`. */
+function countBefore(nodes: readonly TreeNode[], key: string): number {
+  let [low, high] = [0, nodes.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (compareKeys(nodes[middle]!.path, key) < 0) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

@@ -1,0 +1,9 @@
+import type { Change } from "../../../api/types.ts";
+import { Badge } from "../../../ui/badge.tsx";
+
+export const KIND_TONES = { create: "success", update: "accent", delete: "danger" } as const;
+
+export function ChangeBadge({ change }: { change: Change }) {
+  const kind = change.type === "delete" ? "delete" : change.version === 1 ? "create" : "update";
+  return <Badge tone={KIND_TONES[kind]}>{kind}</Badge>;
+}

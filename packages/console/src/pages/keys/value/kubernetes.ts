@@ -1,0 +1,137 @@
+/**
+ * Reads the type and metadata of the objects that a Kubernetes API server stores. Built-in types are
+ * protobuf after the prefix "k8s\0", and custom resources are JSON. The field numbers are those of
+ * k8s.io/apimachinery (runtime.Unknown, ObjectMeta) and k8s.io/api (Secret, ConfigMap).
+ */
+
+import { fromBase64, fromBytes, toBytes } from "../../../text/bytes.ts";
+
+export type Pairs = readonly (readonly [name: string, value: string])[];
+
+export interface KubernetesObject {
+  readonly apiVersion: string;
+  readonly kind: string;
+  readonly name: string;
+  readonly namespace: string;
+  readonly uid: string;
+  readonly createdAt: string;
+  readonly labels: Pairs;
+  readonly annotations: Pairs;
+  /** The contents of a Secret or a ConfigMap. */
+  readonly data: Pairs;
+}
+
+export const KUBERNETES_PREFIX = "/registry/";
+
+/** The provider, such as `aescbc`, if the API server has encrypted the value. */
+export const encryptionProvider = (value: string): string | undefined =>
+  /^k8s:enc:(\w+):/.exec(value)?.[1];
+
+export function isKubernetesValue(key: string, value: string): boolean {
+  if (value.startsWith("k8s\0") || encryptionProvider(value) !== undefined) return true;
+  return parseKubernetes(key, value) !== null;
+}
+
+/** Returns null if the value is not a readable Kubernetes object. */
+export function parseKubernetes(key: string, value: string): KubernetesObject | null {
+  try {
+    if (value.startsWith("k8s\0")) return fromProtobuf(toBytes(value).subarray(4));
+    return value.startsWith("{") && value.includes('"apiVersion"') ? fromJson(key, value) : null;
+  } catch {
+    // A value that only resembles an object is displayed like any other.
+    return null;
+  }
+}
+
+function fromJson(key: string, json: string): KubernetesObject | null {
+  const { apiVersion, kind, metadata, data } = JSON.parse(json);
+  // A manifest that a user has stored has no UID.
+  const isStored = key.startsWith(KUBERNETES_PREFIX) || metadata.uid !== undefined;
+  if (typeof apiVersion !== "string" || typeof kind !== "string" || !isStored) return null;
+  const pairs = (object?: object): Pairs =>
+    Object.entries(object ?? {}).map(([name, value]) => [name, String(value)]);
+  const contents = hasData(apiVersion, kind) ? pairs(data) : [];
+  return {
+    apiVersion,
+    kind,
+    name: String(metadata.name ?? ""),
+    namespace: String(metadata.namespace ?? ""),
+    uid: String(metadata.uid ?? ""),
+    createdAt: String(metadata.creationTimestamp ?? ""),
+    labels: pairs(metadata.labels),
+    annotations: pairs(metadata.annotations),
+    data: kind === "Secret" ? contents.map(([name, value]) => [name, fromBase64(value)]) : contents,
+  };
+}
+
+const hasData = (apiVersion: string, kind: string): boolean =>
+  apiVersion === "v1" && (kind === "Secret" || kind === "ConfigMap");
+
+function fromProtobuf(bytes: Uint8Array): KubernetesObject {
+  const envelope = new Message(bytes);
+  const [type, object] = [envelope.message(1), envelope.message(2)];
+  const [apiVersion, kind] = [type.text(1), type.text(2)];
+  const metadata = object.message(1);
+  const seconds = metadata.message(8).number(1);
+  return {
+    apiVersion,
+    kind,
+    name: metadata.text(1),
+    namespace: metadata.text(3),
+    uid: metadata.text(5),
+    createdAt: seconds ? new Date(1000 * seconds).toISOString().replace(".000", "") : "",
+    labels: metadata.map(11),
+    annotations: metadata.map(12),
+    data: hasData(apiVersion, kind) ? object.map(2) : [],
+  };
+}
+
+/** A protobuf message with the two wire types that these objects use. */
+class Message {
+  readonly #numbers = new Map<number, number>();
+  readonly #chunks: [field: number, bytes: Uint8Array][] = [];
+
+  /** @throws Error if the bytes are not such a message. */
+  constructor(bytes: Uint8Array) {
+    let at = 0;
+    const varint = (): number => {
+      let result = 0;
+      for (let scale = 1; at < bytes.length; scale *= 128) {
+        const byte = bytes[at++]!;
+        result += (byte & 0x7f) * scale;
+        if (byte < 0x80) return result;
+      }
+      throw new Error("truncated varint");
+    };
+    while (at < bytes.length) {
+      const [tag, number] = [varint(), varint()];
+      if (tag % 8 === 0) this.#numbers.set(tag >> 3, number);
+      else if (tag % 8 === 2 && at + number <= bytes.length)
+        this.#chunks.push([tag >> 3, bytes.subarray(at, (at += number))]);
+      else throw new Error("unexpected field");
+    }
+  }
+
+  number(field: number): number {
+    return this.#numbers.get(field) ?? 0;
+  }
+
+  text(field: number): string {
+    return fromBytes(this.#bytes(field));
+  }
+
+  message(field: number): Message {
+    return new Message(this.#bytes(field));
+  }
+
+  map(field: number): Pairs {
+    const entries = this.#chunks
+      .filter(([one]) => one === field)
+      .map(([, bytes]) => new Message(bytes));
+    return entries.map((entry) => [entry.text(1), entry.text(2)]);
+  }
+
+  #bytes(field: number): Uint8Array {
+    return this.#chunks.find(([one]) => one === field)?.[1] ?? new Uint8Array(0);
+  }
+}

@@ -1,0 +1,38 @@
+/** Keeps secrets off the screen until they are clicked. It is not access control. */
+
+import { Eye, EyeOff } from "lucide";
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import { Button } from "../../../ui/button.tsx";
+import { EmptyState } from "../../../ui/states.tsx";
+import { parseKubernetes } from "./kubernetes.ts";
+
+const SECRET_NAME = /secret|passw(?:or)?d|credential|token(?![a-z])|(?:private|api)[-_]?key/i;
+
+export function isSecret(key: string, value = ""): boolean {
+  return SECRET_NAME.test(key) || parseKubernetes(key, value)?.kind === "Secret";
+}
+
+export const MASK = "••••••••••••";
+
+export function Masked(props: {
+  isMasked: boolean;
+  isInline?: boolean;
+  children: ComponentChildren;
+}) {
+  const [isRevealed, setRevealed] = useState(false);
+  if (!props.isMasked || isRevealed) return <>{props.children}</>;
+  const reveal = (
+    <Button icon={Eye} isSmall={props.isInline === true} onClick={() => setRevealed(true)}>
+      Reveal
+    </Button>
+  );
+  if (!props.isInline)
+    return <EmptyState icon={EyeOff} title="This value looks like a secret" actions={reveal} />;
+  return (
+    <span class="row">
+      <span aria-hidden="true">{MASK}</span>
+      {reveal}
+    </span>
+  );
+}

@@ -1,0 +1,53 @@
+import { useMemo, useState } from "preact/hooks";
+import { formatNumber } from "../../../text/format.ts";
+import { Button } from "../../../ui/button.tsx";
+import { SafeText } from "../../../ui/safe-text.tsx";
+import { diffValues } from "./line-diff.ts";
+import { isSecret, Masked } from "./masked.tsx";
+
+const LINES_PER_PAGE = 500;
+const SIGNS = { same: "", gap: "", added: "+", removed: "−" };
+
+export interface ValueDiffProps {
+  /** The key, which decides whether the values are masked. */
+  name: string;
+  /** Undefined if the key does not exist. */
+  before: string | undefined;
+  after: string | undefined;
+}
+
+export function ValueDiff({ name, before = "", after = "" }: ValueDiffProps) {
+  const lines = useMemo(() => diffValues(before, after), [before, after]);
+  const [limit, setLimit] = useState(LINES_PER_PAGE);
+  return (
+    <Masked key={name} isMasked={isSecret(name, before) || isSecret(name, after)}>
+      {/* biome-ignore lint/a11y/noNoninteractiveTabindex: keyboard users must be able to scroll it */}
+      <section class="diff mono" aria-label="Differences" tabIndex={0}>
+        {before === after && (
+          <p class="diff-gap">
+            {after === "" ? "The value is empty." : "The values are identical."}
+          </p>
+        )}
+        {lines.slice(0, limit).map(({ kind, text, oldNumber, newNumber }) =>
+          kind === "gap" ? (
+            <p class="diff-gap">{text}</p>
+          ) : (
+            <div class={`diff-line ${kind}`}>
+              <span class="wide-only">{oldNumber}</span>
+              <span class="wide-only">{newNumber}</span>
+              <span class="diff-sign">{SIGNS[kind]}</span>
+              <SafeText text={text} isMultiline maxLength={20_000} />
+            </div>
+          ),
+        )}
+        {lines.length > limit && (
+          <p class="diff-gap">
+            <Button isSmall onClick={() => setLimit(limit + LINES_PER_PAGE)}>
+              Show more of {formatNumber(lines.length)} lines
+            </Button>
+          </p>
+        )}
+      </section>
+    </Masked>
+  );
+}

@@ -1,0 +1,44 @@
+import type { Page } from "playwright-core";
+
+export interface View {
+  readonly name: string;
+  /** Below /console/. */
+  readonly path: string;
+  /** The theme of the image in docs/images. A view without one is captured only with --all. */
+  readonly inDocs?: "light" | "dark";
+  prepare?(page: Page): Promise<unknown>;
+}
+
+const SETTINGS = "keys?key=app/checkout/settings";
+
+const click = (page: Page, name: string) => page.getByRole("button", { name, exact: true }).click();
+
+async function renamePrefix(page: Page): Promise<void> {
+  await click(page, "Prefix actions");
+  await page.getByRole("menuitem", { name: "Rename prefix" }).click();
+  await page.getByLabel("New prefix").fill("app/payments/");
+  await page.getByText("4 to create").waitFor();
+}
+
+async function openPalette(page: Page): Promise<void> {
+  await page.keyboard.press("Control+k");
+  await page.getByRole("option").first().waitFor();
+}
+
+// biome-ignore format: one line per view
+export const views: readonly View[] = [
+  { name: "keys", path: SETTINGS, inDocs: "light" },
+  { name: "history", path: `${SETTINGS}&tab=history`, inDocs: "dark" },
+  { name: "space", path: "keys" },
+  { name: "edit", path: "keys?key=app/gateway/routes.yaml", prepare: (page) => click(page, "Edit") },
+  { name: "create", path: "keys?prefix=app/", prepare: (page) => click(page, "New key") },
+  { name: "rename", path: "keys?prefix=app/checkout/", prepare: renamePrefix },
+  { name: "hex", path: "keys?key=app/search/bloom-filter" },
+  { name: "kubernetes", path: "keys?key=/registry/secrets/default/checkout-db" },
+  { name: "search", path: "keys?search=checkout&values=true", prepare: (page) => page.getByRole("option").first().waitFor() },
+  { name: "revision", path: "keys?prefix=flags/&revision=18" },
+  { name: "v2", path: "keys?v2=/service/orders" },
+  { name: "palette", path: SETTINGS, prepare: openPalette },
+  { name: "changes", path: "changes", prepare: (page) => page.getByRole("option").first().waitFor() },
+  { name: "change", path: "changes", prepare: (page) => page.getByRole("option", { name: "checkout/settings" }).first().click() },
+];
