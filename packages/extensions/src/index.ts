@@ -4,6 +4,7 @@ import type { Extension } from "@kvorum/server/extension";
 import { audit } from "./audit/extension.ts";
 import { catalog } from "./catalog/extension.ts";
 import { webConsole } from "./console/extension.ts";
+import { consul } from "./consul/extension.ts";
 import { dns } from "./dns/extension.ts";
 import { example } from "./example/extension.ts";
 import { join } from "./join/extension.ts";
@@ -23,5 +24,6 @@ export const extensions: readonly Extension[] = [
   space,
   join,
   dns,
+  consul,
   example,
 ];

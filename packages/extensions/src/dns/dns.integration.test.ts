@@ -5,8 +5,13 @@ import { connect } from "node:net";
 import { test } from "node:test";
 import { SeededRandom } from "@kvorum/base";
 import { ServiceRegistry } from "@kvorum/library";
-import { freePorts } from "@kvorum/testkit";
-import { decide, enableAuth, startTestMember, until } from "../testing/test-member.ts";
+import {
+  clusterFlags,
+  decide,
+  enableAuth,
+  startTestMember,
+  until,
+} from "../testing/test-member.ts";
 import { startWithDns } from "./testing/dns-member.ts";
 import { frame, queryOf } from "./testing/messages.ts";
 
@@ -81,16 +86,8 @@ test("a SkyDNS zone follows its keys and counts the invalid ones", async (t) => 
 });
 
 test("without quorum the last state is served, until --dns-max-stale if it is set", async (t) => {
-  const peers = (await freePorts(4)).map((port) => `http://127.0.0.1:${port}`);
-  const flagsOf = (index: number) => [
-    `--name=m${index}`,
-    `--listen-peer-urls=${peers[index]}`,
-    `--initial-advertise-peer-urls=${peers[index]}`,
-    `--initial-cluster=${peers.map((url, at) => `m${at}=${url}`).join()}`,
-    "--heartbeat-interval=50",
-    "--election-timeout=500",
-    "--dns-skydns-zone=sky.test",
-  ];
+  const cluster = await clusterFlags(4);
+  const flagsOf = (index: number) => [...cluster[index]!, "--dns-skydns-zone=sky.test"];
   const [lenient, strict, ...others] = await Promise.all([
     startWithDns(t, flagsOf(0)),
     startWithDns(t, [...flagsOf(1), "--dns-max-stale=1s"]),

@@ -1,6 +1,7 @@
 /** Runs an in-memory member with the given extensions inside a test. */
 
 import type { TestContext } from "node:test";
+import { freePorts } from "@kvorum/base/system";
 import { systemClock, systemTimers } from "@kvorum/http2";
 import { Etcd } from "@kvorum/library";
 import { decideStart, type RunningServer, startServer } from "@kvorum/server";
@@ -74,6 +75,19 @@ export async function startTestMember(
     await server.stop();
   });
   return { server, url, etcd, output };
+}
+
+/** Returns the flags of each member of a new cluster with short timeouts. Start the members concurrently. */
+export async function clusterFlags(size: number): Promise<string[][]> {
+  const peers = (await freePorts(size)).map((port) => `http://127.0.0.1:${port}`);
+  return peers.map((peer, index) => [
+    `--name=m${index}`,
+    `--listen-peer-urls=${peer}`,
+    `--initial-advertise-peer-urls=${peer}`,
+    `--initial-cluster=${peers.map((url, at) => `m${at}=${url}`).join()}`,
+    "--heartbeat-interval=50",
+    "--election-timeout=500",
+  ]);
 }
 
 /** Adds `root:pw`, and `alice:secret` with access to the prefix `alice/`, then enables auth. */

@@ -25,6 +25,25 @@ import { problems } from "./schemas.ts";
 /** How long a request waits for the view to load or to catch up. */
 const CATCH_UP_TIMEOUT_MS = 5000;
 
+/** Waits until the view is loaded and, unless the read is stale, has every committed change. @throws Problem */
+export async function catchUp(
+  follower: CatalogFollower,
+  calls: Calls,
+  consistency: Consistency,
+): Promise<void> {
+  const isStale = isStaleRead(calls, consistency);
+  if (!isStale) await linearize(calls);
+  const timeout = new AbortController();
+  const timer = calls.host.timers.after(CATCH_UP_TIMEOUT_MS, () => timeout.abort());
+  const isCurrent = await follower.reaches(
+    isStale ? 1 : calls.host.replica.revision,
+    timeout.signal,
+  );
+  timer.cancel();
+  if (!isCurrent) throw new Problem("Unavailable", "the service catalog is still loading");
+  calls.revision = follower.revision;
+}
+
 export class VisibleCatalog {
   readonly view: CatalogView;
   readonly canRead: (key: string) => boolean;
@@ -37,23 +56,18 @@ export class VisibleCatalog {
   /** @throws Problem */
   static async open(follower: CatalogFollower, calls: Calls, consistency: Consistency) {
     const access = await accessOf(calls);
-    const isStale = isStaleRead(calls, consistency);
-    if (!isStale) await linearize(calls);
-    const timeout = new AbortController();
-    const timer = calls.host.timers.after(CATCH_UP_TIMEOUT_MS, () => timeout.abort());
-    const isCurrent = await follower.reaches(
-      isStale ? 1 : calls.host.replica.revision,
-      timeout.signal,
-    );
-    timer.cancel();
-    if (!isCurrent) throw new Problem("Unavailable", "the service catalog is still loading");
-    calls.revision = follower.revision;
+    await catchUp(follower, calls, consistency);
     if (access === null || access.isRoot) return new VisibleCatalog(follower.view, () => true);
     const readable = union(access.permissions.filter(({ read }) => read).map(ofRequest));
     return new VisibleCatalog(follower.view, (key) => {
       const bytes = utf8ToBytes(key);
       return readable.some((interval) => contains(interval, bytes));
     });
+  }
+
+  /** The catalog of a caller without credentials. */
+  static empty(view: CatalogView): VisibleCatalog {
+    return new VisibleCatalog(view, () => false);
   }
 
   /** @param name - undefined selects the local data center. @throws Problem */
@@ -71,14 +85,16 @@ export class VisibleCatalog {
       .filter((one) => one.isLocal || this.canRead(importKey(one.name)));
   }
 
-  /** A caller that may read the listing but not the definition sees only what the listing says. */
   instances({ services }: Datacenter, service: string): Instance[] {
-    return services.instances(service).flatMap((instance) => {
-      const { definition, listing, foreignListing } = instance.keys;
-      if (definition !== null && this.canRead(definition.key)) return [instance];
-      const key = (listing ?? foreignListing)?.key;
-      return key !== undefined && this.canRead(key) ? [listingOnly(instance)] : [];
-    });
+    return services.instances(service).flatMap((instance) => this.instance(instance) ?? []);
+  }
+
+  /** A caller that may read the listing but not the definition sees only what the listing says. */
+  instance(instance: Instance): Instance | null {
+    const { definition, listing, foreignListing } = instance.keys;
+    if (definition !== null && this.canRead(definition.key)) return instance;
+    const key = (listing ?? foreignListing)?.key;
+    return key !== undefined && this.canRead(key) ? listingOnly(instance) : null;
   }
 
   nodes(): CatalogNode[] {

@@ -1,0 +1,176 @@
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { get } from "node:https";
+import { type TestContext, test } from "node:test";
+import { Etcd } from "@kvorum/library";
+import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
+import { clusterFlags, enableAuth, startTestMember, until } from "../testing/test-member.ts";
+import { startWithConsul } from "./testing/consul-member.ts";
+
+const as = (token: string) => ({ headers: { "x-consul-token": token } });
+const alice = as("alice:secret");
+
+/** Alice owns the service `web` and the keys below `app/`, and may read the listings of `db`. */
+async function startWithAuth(t: TestContext, flags: readonly string[] = []) {
+  const member = await startWithConsul(t, flags);
+  const { etcd } = member;
+  await etcd.put("consul/app/a", "1");
+  await etcd.put("consul/secret", "1");
+  for (const service of ["db", "hidden"]) {
+    await etcd.put(`services/${service}/1`, '{"address":"10.0.0.1:1"}');
+    await etcd.put(
+      `kvorum/catalog/services/${service}/2/definition`,
+      '{"address":"10.0.0.2:1","checks":[{"type":"tcp"}]}',
+    );
+  }
+  await enableAuth(etcd);
+  const root = new Etcd({ endpoints: [member.url], user: "root", password: "pw" });
+  t.after(() => root.close());
+  for (const prefix of ["consul/app/", "services/web/", "kvorum/catalog/services/web/"]) {
+    await root.auth.allow("alice", "read and write", { prefix });
+  }
+  await root.auth.allow("alice", "read", { prefix: "services/db/" });
+  return member;
+}
+
+test("a token is user:password, in a header or the query, and is never logged", async (t) => {
+  const { output, send } = await startWithAuth(t);
+  const statusOf = async (path: string, headers = {}) =>
+    (await send(`GET kv/${path}`, { headers })).status;
+  assert.equal(await statusOf("app/a", alice.headers), 200);
+  assert.equal(await statusOf("app/a", { authorization: "Bearer alice:secret" }), 200);
+  assert.equal(await statusOf("app/a", { authorization: `Basic ${btoa("alice:secret")}` }), 200);
+  assert.equal(await statusOf("app/a?token=alice%3Asecret"), 200);
+  for (const path of [
+    "app/a",
+    "app/a?token=alice:hunter2",
+    "app/a?token=hunter2",
+    "secret?token=alice:secret",
+    "other/?keys&token=alice:secret",
+  ]) {
+    assert.equal(await statusOf(path), 403, path);
+  }
+  assert.equal((await send("GET catalog/services", as("alice:hunter2"))).status, 403);
+  assert.doesNotMatch(output.join(""), /hunter2|alice(:|%3A)secret/);
+});
+
+test("lists show only what the caller may read", async (t) => {
+  const { ok } = await startWithAuth(t);
+  assert.deepEqual((await ok("GET catalog/services", as("root:pw"))).json, { db: [], hidden: [] });
+  assert.deepEqual((await ok("GET catalog/services", alice)).json, { db: [] });
+  assert.deepEqual((await ok("GET catalog/services")).json, {});
+  assert.deepEqual((await ok("GET kv/?keys", alice)).json, ["app/a"]);
+  assert.equal((await ok("GET health/service/db", as("root:pw"))).json.length, 2);
+  assert.equal((await ok("GET health/service/db", alice)).json.length, 1);
+  for (const path of [
+    "health/service/hidden",
+    "health/checks/db",
+    "catalog/service/hidden",
+    "health/state/critical",
+  ]) {
+    assert.deepEqual((await ok(`GET ${path}`, alice)).json, [], path);
+  }
+  assert.deepEqual((await ok("GET catalog/nodes")).json, []);
+  assert.equal((await ok("GET catalog/node/10.0.0.2", alice)).json, null);
+  assert.match((await ok("GET status/leader")).json, /:\d+$/);
+});
+
+test("writes need the caller's permission", async (t) => {
+  const { ok, register, send } = await startWithAuth(t);
+  await register({ Name: "web" }, alice);
+  await register({ Name: "db" }, as("root:pw"));
+  for (const [line, sent] of [
+    ["PUT agent/service/register", { body: { Name: "web" } }],
+    ["PUT agent/service/register", { ...alice, body: { Name: "hidden" } }],
+    ["PUT agent/service/deregister/web", {}],
+    ["PUT agent/service/deregister/db", alice],
+    ["PUT agent/service/maintenance/db?enable=true", alice],
+    ["PUT kv/app/a", {}],
+    ["DELETE kv/?recurse", alice],
+  ] as const) {
+    assert.equal((await send(line, sent)).status, 403, line);
+  }
+  assert.deepEqual(Object.keys((await ok("GET agent/services", as("root:pw"))).json), [
+    "web",
+    "db",
+  ]);
+  assert.deepEqual((await ok("GET agent/services")).json, {});
+});
+
+test("the browser rules of the plain API apply", async (t) => {
+  const { send } = await startWithConsul(t, ["--cors=https://app.example"]);
+  assert.equal(
+    (await send("PUT kv/a", { headers: { origin: "https://other.example" } })).status,
+    403,
+  );
+  assert.equal((await send("GET kv/a", { headers: { host: "rebound.example" } })).status, 421);
+  const { headers, status } = await send("OPTIONS kv/a", {
+    headers: { origin: "https://app.example" },
+  });
+  assert.deepEqual([status, headers["access-control-allow-origin"]], [204, "https://app.example"]);
+  assert.match(headers["access-control-allow-headers"]!, /X-Consul-Token/);
+});
+
+test("https uses the TLS settings of the client port, and a certificate names the user", {
+  skip: skipWithout("openssl"),
+}, async (t) => {
+  const directory = TemporaryDirectory.create({ name: "consul-tls" });
+  t.after(() => directory.remove());
+  const ca = new OpensslCa(directory.path);
+  const server = ca.issue({
+    name: "server",
+    commonName: "server",
+    alternativeNames: "IP:127.0.0.1",
+  });
+  const client = ca.issue({ name: "alice", commonName: "alice", alternativeNames: "IP:127.0.0.1" });
+  const listen = "--listen-consul-urls=https://127.0.0.1:0";
+  await assert.rejects(
+    startTestMember(t, { flags: [listen] }),
+    /consul: TLS key\/cert .* must be provided/,
+  );
+  const { port } = await startWithAuth(t, [
+    listen,
+    `--cert-file=${server.cert}`,
+    `--key-file=${server.key}`,
+    `--trusted-ca-file=${ca.cert}`,
+    "--client-cert-auth",
+  ]);
+  const statusOf = (key: string, options: object) =>
+    new Promise((resolve, reject) => {
+      get(
+        `https://127.0.0.1:${port}/v1/kv/${key}`,
+        { ...options, ca: readFileSync(ca.cert), agent: false },
+        (response) => resolve(response.resume().statusCode),
+      ).on("error", reject);
+    });
+  const certificate = { cert: readFileSync(client.cert), key: readFileSync(client.key) };
+  assert.equal(await statusOf("app/a", certificate), 200);
+  assert.equal(await statusOf("secret", certificate), 403);
+  await assert.rejects(statusOf("app/a", {}));
+});
+
+test("any member acts as the client's agent, and only stale reads work without quorum", async (t) => {
+  const [first, second] = await Promise.all(
+    (await clusterFlags(2)).map((flags) => startWithConsul(t, flags)),
+  );
+  await first!.register({ Name: "web", Port: 80 });
+  await second!.ok("PUT agent/service/maintenance/web?enable=true");
+  await first!.ok("PUT kv/a", { body: "1" });
+  assert.equal((await first!.ok("GET health/state/critical")).json.length, 1);
+  assert.equal((await second!.ok("GET status/peers")).json.length, 2);
+  await second!.server.stop();
+  await until(() => !first!.server.member.hasLeader);
+  for (const line of [
+    "GET catalog/services",
+    "GET kv/a",
+    "PUT kv/a",
+    "PUT agent/service/deregister/web",
+  ]) {
+    const { status, text } = await first!.send(line);
+    assert.deepEqual([status, text], [500, "No cluster leader"], line);
+  }
+  const { headers, json } = await first!.ok("GET catalog/services?stale");
+  assert.deepEqual([json, headers["x-consul-knownleader"]], [{ web: [] }, "false"]);
+  assert.equal((await first!.ok("GET kv/a?raw&cached")).text, "1");
+  assert.equal((await first!.ok("GET status/leader")).json, "");
+});

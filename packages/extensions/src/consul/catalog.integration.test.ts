@@ -1,0 +1,219 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { until } from "../testing/test-member.ts";
+import { type Received, startWithChecker, startWithConsul } from "./testing/consul-member.ts";
+
+interface Entry {
+  Node: { ID: string; Node: string; Address: string };
+  Service: { ID: string; Address: string; Port: number };
+  Checks: { CheckID: string; Status: string }[];
+}
+
+const addresses = ({ json }: Received) =>
+  (json as Entry[]).map(({ Service }) => `${Service.ID} ${Service.Address}:${Service.Port}`);
+const checks = ({ json }: Received) =>
+  (json as Entry[]).flatMap(({ Checks }) =>
+    Checks.map(({ CheckID, Status }) => `${CheckID} ${Status}`),
+  );
+const skip = process.platform !== "linux" && "needs several loopback addresses";
+
+test("clients on different hosts can use the same ID, and each sees only its own", {
+  skip,
+}, async (t) => {
+  const { etcd, ok, register, send } = await startWithConsul(t);
+  for (const from of ["127.0.0.2", "127.0.0.3"])
+    await register({ id: "web-80", name: "web", port: 80 }, { from });
+  const both = await ok("GET health/service/web");
+  assert.deepEqual(addresses(both), ["web-80 127.0.0.2:80", "web-80 127.0.0.3:80"]);
+  assert.notEqual(both.json[0].Node.ID, both.json[1].Node.ID);
+  assert.equal(JSON.parse((await etcd.get("services/web/web-80@127.0.0.2"))!).Addr, "127.0.0.2:80");
+  assert.deepEqual((await ok("GET agent/services")).json, {});
+  assert.equal((await send("PUT agent/service/deregister/web-80")).status, 404);
+  await ok("PUT agent/service/deregister/web-80", { from: "127.0.0.2" });
+  assert.deepEqual(addresses(await ok("GET health/service/web")), ["web-80 127.0.0.3:80"]);
+});
+
+test("--consul-id-scope=cluster makes IDs global, but leaves other instances alone", {
+  skip,
+}, async (t) => {
+  const { etcd, ok, register } = await startWithConsul(t, ["--consul-id-scope=cluster"]);
+  await etcd.put("services/db/w", '{"address":"10.0.0.1:5432"}');
+  await register({ ID: "w", Name: "web", Address: "10.0.0.7", Port: 80 }, { from: "127.0.0.2" });
+  await register({ ID: "w", Name: "web", Address: "10.0.0.8", Port: 80 }, { from: "127.0.0.3" });
+  assert.deepEqual(addresses(await ok("GET health/service/web")), ["w 10.0.0.8:80"]);
+  await ok("PUT agent/service/deregister/w");
+  assert.deepEqual((await ok("GET catalog/services")).json, { db: [] });
+});
+
+test("registering an ID under another name moves it", async (t) => {
+  const { ok, register } = await startWithConsul(t);
+  await register({ ID: "a", Name: "old" });
+  await register({ ID: "a", Name: "new" });
+  assert.deepEqual((await ok("GET catalog/services")).json, { new: [] });
+});
+
+test("TTL checks and maintenance control the listing, and an unchanged heartbeat writes nothing", async (t) => {
+  const { etcd, ok, register, server } = await startWithChecker(t);
+  const isListed = async () => (await etcd.get("services/web/web@127.0.0.1")) !== null;
+  await register({ Name: "web", Port: 80, Check: { TTL: "10m" } });
+  assert.equal(await isListed(), false);
+  await ok("PUT agent/check/pass/service%3Aweb");
+  await until(isListed);
+  await until(
+    async () =>
+      (await etcd.get("kvorum/catalog/services/web/web@127.0.0.1/health"))?.includes("passing") ===
+      true,
+  );
+  const { revision } = server.member.store;
+  await ok("PUT agent/check/pass/service:web?note=again");
+  await register({ Name: "web", Port: 80, Check: { TTL: "10m" } });
+  assert.equal(server.member.store.revision, revision);
+  await ok("PUT agent/service/maintenance/web?enable=true&reason=deploy");
+  assert.equal(await isListed(), false);
+  await ok("PUT agent/service/maintenance/web?enable=false");
+  assert.equal(await isListed(), true);
+});
+
+test("checks that are registered concurrently are all kept", async (t) => {
+  const { ok, register } = await startWithChecker(t);
+  await register({ Name: "web" });
+  const names = ["a", "b", "c", "d"];
+  await Promise.all(
+    names.map((Name) =>
+      ok("PUT agent/check/register", { body: { Name, ServiceID: "web", TTL: "1m" } }),
+    ),
+  );
+  assert.deepEqual(Object.keys((await ok("GET agent/checks")).json), names);
+});
+
+test("a blocking query returns only when its own result changes", async (t) => {
+  const { blocked, ok, register } = await startWithChecker(t);
+  await register({ Name: "web", Tags: ["v1"], Check: { TTL: "10m" } });
+  const paths = [
+    "catalog/services?",
+    "catalog/nodes?",
+    "health/service/web?tag=v2&",
+    "health/service/db?",
+  ];
+  const before = await Promise.all(paths.map((path) => ok(`GET ${path}`)));
+  const waiting = paths.map((path, at) => ok(`GET ${path}index=${before[at]!.index}`));
+  const passing = ok(
+    `GET health/service/web?passing&index=${(await ok("GET health/service/web?passing")).index}`,
+  );
+  await blocked(5);
+  await ok("PUT agent/check/pass/service:web");
+  assert.deepEqual(addresses(await passing), ["web 127.0.0.1:0"]);
+  for (const [at, path] of paths.entries())
+    assert.equal((await ok(`GET ${path}`)).index, before[at]!.index, path);
+  await blocked(4);
+  await register({ Name: "db" });
+  assert.deepEqual((await waiting[0]!).json, { db: [], web: ["v1"] });
+  assert.ok((await waiting[3]!).index > before[3]!.index);
+  await register({ Name: "web", Tags: ["v2"] });
+  assert.equal((await waiting[2]!).json.length, 1);
+  await ok("PUT agent/service/deregister/web");
+  await ok("PUT agent/service/deregister/db");
+  assert.deepEqual((await waiting[1]!).json, []);
+});
+
+test("instances of other clients appear with their node's address, metadata and checks", async (t) => {
+  const { etcd, ok } = await startWithConsul(t);
+  const node = {
+    address: "10.0.0.1",
+    metadata: { rack: "r1" },
+    checks: [{ id: "disk", state: "warning" }],
+  };
+  await etcd.put("kvorum/catalog/nodes/n1", JSON.stringify(node));
+  await etcd.put(
+    "kvorum/catalog/services/web/1/definition",
+    '{"address":"10.0.0.7:80","node":"n1","checks":[{"type":"tcp"}]}',
+  );
+  await etcd.put("services/web/2", '{"address":"10.0.0.8:80"}');
+  const all = await ok("GET health/service/web");
+  assert.deepEqual(
+    (all.json as Entry[]).map(({ Node }) => `${Node.Node} ${Node.Address}`),
+    ["n1 10.0.0.1", "10.0.0.8 10.0.0.8"],
+  );
+  assert.deepEqual(checks(all), [
+    "serfHealth passing",
+    "disk warning",
+    "service:1:tcp critical",
+    "serfHealth passing",
+  ]);
+  assert.deepEqual(addresses(await ok("GET health/service/web?passing=1")), ["2 10.0.0.8:80"]);
+  assert.deepEqual(addresses(await ok("GET health/service/web?node-meta=rack:r1")), [
+    "1 10.0.0.7:80",
+  ]);
+});
+
+test("an instance that is held back for flapping has a critical check", async (t) => {
+  const { etcd, ok } = await startWithConsul(t);
+  await etcd.put("kvorum/catalog/services/web/1/definition", '{"address":"10.0.0.7:80"}');
+  await etcd.put("kvorum/catalog/services/web/1/health", '{"heldUntilMs":1}');
+  assert.deepEqual(checks(await ok("GET health/service/web")), [
+    "serfHealth passing",
+    "_service_unlisted:1 critical",
+  ]);
+});
+
+test("dc selects an imported data center until it lapses", async (t) => {
+  const { blocked, etcd, ok, send } = await startWithConsul(t, ["--datacenter=east"]);
+  await etcd.put("kvorum/catalog/imports/west", '{"order":0}');
+  await etcd.put("kvorum/catalog/imports/west/live", "");
+  await etcd.put(
+    "kvorum/catalog/remote/west/web/w@10.2.0.1",
+    '{"address":"10.2.0.1:80","node":"10.2.0.1"}',
+  );
+  const remote = await ok("GET health/service/web?dc=west&passing");
+  assert.deepEqual(
+    [addresses(remote), remote.json[0].Node.Datacenter],
+    [["w 10.2.0.1:80"], "west"],
+  );
+  assert.deepEqual((await ok("GET catalog/datacenters")).json, ["east", "west"]);
+  assert.deepEqual((await ok("GET health/service/web?dc=east")).json, []);
+  assert.equal((await send("PUT kv/a?dc=west")).status, 400);
+  const waiting = send(`GET health/service/web?dc=west&index=${remote.index}`);
+  await blocked(1);
+  await etcd.delete("kvorum/catalog/imports/west/live");
+  assert.deepEqual([(await waiting).status, (await waiting).text], [500, "No path to datacenter"]);
+});
+
+test("unsupported and invalid requests get a clear error, are logged, and change nothing", async (t) => {
+  const { etcd, output, send } = await startWithConsul(t);
+  const service = (fields: object) =>
+    ["PUT agent/service/register", { Name: "web", ...fields }] as const;
+  const check = (fields: object) => service({ Check: { Interval: "1s", ...fields } });
+  const cases = [
+    [["PUT session/create", {}], /^501 \/v1\/session\/create is not implemented/],
+    [["GET health/service/web?filter=a%3D%3Db"], /^400 .*"filter" is not supported/],
+    [["GET catalog/services?ns=team"], /^400 .*"ns" is not supported/],
+    [["PUT kv/a?acquire=1"], /^400 .*"acquire" is not supported/],
+    [["PUT kv/a?flags=1"], /^400 .*"flags" is not supported/],
+    [["PUT kv/a?cas="], /^400 Invalid cas/],
+    [["PUT kv/a", "x".repeat(2 << 20)], /^413 /],
+    [["GET health/state/sick"], /^400 Invalid check state/],
+    [["PUT agent/service/register", "{"], /^400 the body is not valid JSON/],
+    [["PUT agent/check/register", { Name: "c", TTL: "1s" }], /^400 A check without a ServiceID/],
+    [service({ Connect: { SidecarService: {} } }), /^400 .*"Connect" is not supported/],
+    [service({ Kind: "mesh-gateway" }), /^400 .*"Kind" is not supported/],
+    [service({ EnableTagOverride: true }), /^400 .*"EnableTagOverride" is not supported/],
+    [service({ Port: "80" }), /^400 .*Port must be an integer/],
+    [service({ Tags: [1] }), /^400 tags\[0] must be a string/],
+    [service({ Address: "10.0.0.7:80" }), /^400 Invalid service address/],
+    [service({ ID: "a/b" }), /^400 the service ID .* must not contain "\/"/],
+    [check({ Args: ["/bin/true"] }), /^400 A script check is not supported/],
+    [
+      check({ HTTP: "http://127.0.0.1:1/", Method: "POST" }),
+      /^400 A check method other than GET or HEAD/,
+    ],
+    [check({ H2PING: "127.0.0.1:1" }), /^400 .*"Check.H2PING" is not supported/],
+    [check({ TCP: "127.0.0.1:1", Interval: "10" }), /^400 .*Check.Interval must be a duration/],
+    [check({ TCP: "127.0.0.1:1" }), /^500 no member runs these checks.*--enable-catalog/],
+  ] as const;
+  for (const [[line, body], expected] of cases) {
+    const { status, text } = await send(line, { body });
+    assert.match(`${status} ${text}`, expected);
+  }
+  assert.equal(output.join("").match(/rejected a request/g)!.length, cases.length);
+  assert.deepEqual(await etcd.getAll({ from: "a" }), []);
+});

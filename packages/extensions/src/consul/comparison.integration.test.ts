@@ -1,0 +1,225 @@
+/** Sends the same requests to Kvorum and to a real Consul. docs/consul.md lists the differences. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { skipWithout, startConsul } from "@kvorum/testkit";
+import { type Received, sendTo, startBackend, startWithChecker } from "./testing/consul-member.ts";
+
+/** Fields of the service mesh and of Consul's internals, which Kvorum omits. */
+const OMITTED = new Set([
+  "Proxy",
+  "Connect",
+  "ServiceProxy",
+  "ServiceConnect",
+  "Definition",
+  "ServiceTaggedAddresses",
+  "lan_ipv4",
+  "wan_ipv4",
+  "consul-network-segment",
+]);
+const INDEXES = new Set(["CreateIndex", "ModifyIndex"]);
+
+/** Removes the documented differences. The order of a list has no meaning in either API. */
+function normalize(value: unknown, name = ""): unknown {
+  if (typeof value === "string")
+    return value.replace(/^[\da-f-]{36}$/, "UUID").replace(/^[\w.]+:\d{4,5}$/, "ADDRESS");
+  if (Array.isArray(value)) {
+    return value
+      .map((item) => JSON.stringify(normalize(item)))
+      .sort()
+      .map((item) => JSON.parse(item));
+  }
+  if (value === null) return name === "Meta" ? {} : null;
+  if (typeof value !== "object") return value;
+  const { Port, Status, Type } = value as Record<string, unknown>;
+  const isOutputGenerated = Type === "http" || Type === "tcp" || Status === "critical";
+  const isKept = (key: string): boolean => {
+    if (key === "Output") return !isOutputGenerated;
+    if (key === "TaggedAddresses") return Port === undefined;
+    // Consul lists itself as the service "consul".
+    return !OMITTED.has(key) && !INDEXES.has(key) && key !== "consul";
+  };
+  const entries = Object.entries(value)
+    .filter(([key]) => isKept(key))
+    .sort(([a], [b]) => (a < b ? -1 : 1));
+  return Object.fromEntries(entries.map(([key, field]) => [key, normalize(field, key)]));
+}
+
+function summarize({ headers, index, json, status, text }: Received) {
+  const body = json === undefined ? text : normalize(json);
+  return { status, body, hasIndex: status < 500 && index >= 1, type: headers["content-type"] };
+}
+
+test("the same requests give equivalent responses", { skip: skipWithout("consul") }, async (t) => {
+  const [kvorum, consul, backend] = await Promise.all([
+    startWithChecker(t),
+    startConsul(),
+    startBackend(t, "b"),
+  ]);
+  t.after(() => consul.process.stop());
+  const both = (line: string, body?: string | object) =>
+    Promise.all([sendTo(kvorum.consulUrl, line, { body }), sendTo(consul.url, line, { body })]);
+  const same = async (line: string, body?: string | object) => {
+    const [ours, theirs] = await both(line, body);
+    assert.deepEqual(summarize(ours), summarize(theirs), line);
+  };
+  // Consul's agent copies its state to the catalog in the background, and both probe in the background.
+  const sameReads = async () => {
+    for (const path of [
+      ...[
+        "agent/services",
+        "agent/checks",
+        "catalog/services",
+        "catalog/nodes",
+        "catalog/node/127.0.0.1",
+      ],
+      ...[
+        "catalog/service/web",
+        "catalog/service/web?tag=B",
+        "health/checks/web",
+        "health/checks/db",
+      ],
+      ...[
+        "health/service/web",
+        "health/service/web?passing",
+        "health/service/web?tag=a&tag=b",
+        "health/service/db?passing=true",
+      ],
+      ...["health/state/any", "health/state/critical", "health/state/warning"],
+    ]) {
+      await consul.process.eventually(() => same(`GET ${path}`));
+    }
+  };
+
+  const register = "PUT agent/service/register";
+  const target = `127.0.0.1:${backend.port}`;
+  const w1 = {
+    ID: "w1",
+    Name: "web",
+    Address: "10.0.0.1",
+    Port: 80,
+    Tags: ["a", "b"],
+    Meta: { zone: "z" },
+  };
+  await same(register, {
+    ...w1,
+    Weights: { Passing: 5, Warning: 2 },
+    Check: { TTL: "10m", Notes: "n" },
+  });
+  await same(register, {
+    id: "w2",
+    name: "web",
+    address: "web.example",
+    tags: ["a"],
+    check: { ttl: "10m", status: "passing" },
+  });
+  await same(register, {
+    Name: "db",
+    Address: "127.0.0.1",
+    Checks: [
+      { HTTP: `http://${target}/health`, Interval: "1s" },
+      { TCP: target, Interval: "1s" },
+      { CheckID: "own", Name: "Own", TTL: "10m" },
+    ],
+  });
+  await sameReads();
+  await same("PUT agent/check/pass/service%3Aw1?note=fine");
+  await same("PUT agent/check/warn/service:w2?note=slow");
+  await same("PUT agent/check/update/own", { Status: "passing", Output: "done" });
+  await sameReads();
+  backend.isHealthy = false;
+  await same("PUT agent/check/register", { Name: "extra", ServiceID: "w2", TTL: "10m" });
+  await same("PUT agent/service/maintenance/w1?enable=true&reason=deploy");
+  await same("PUT agent/service/maintenance/w2?enable=true");
+  await same("PUT agent/check/fail/own");
+  await consul.process.eventually(async () =>
+    assert.equal((await kvorum.ok("GET agent/checks")).json["service:db:1"].Status, "critical"),
+  );
+  await sameReads();
+  await same("PUT agent/service/maintenance/w1?enable=false");
+  await same("PUT agent/check/deregister/extra");
+  await same("PUT agent/service/deregister/db");
+  await same(register, { ...w1, Port: 81 });
+  await sameReads();
+  await same(`${register}?replace-existing-checks=true`, w1);
+  await sameReads();
+
+  for (const line of [
+    ...["GET kv/a", "GET kv/?keys", "GET kv/?recurse", "GET kv/", "PUT kv/", "DELETE kv/"],
+    ...[
+      "PUT kv/a/b one",
+      "PUT kv/a/c/d two",
+      "PUT kv/a/empty",
+      "PUT kv/ab three",
+      "PUT kv/z?flags=0 four",
+    ],
+    ...[
+      "GET kv/a",
+      "GET kv/a/b",
+      "GET kv/a/b?raw",
+      "GET kv/a/empty",
+      "GET kv/a?recurse",
+      "GET kv/a/?recurse=false",
+    ],
+    ...[
+      "GET kv/?keys",
+      "GET kv/?keys&separator=/",
+      "GET kv/a/?keys&separator=/",
+      "GET kv/x?keys",
+      "GET kv/a/b?stale",
+    ],
+    ...[
+      "PUT kv/a/b?cas=0 five",
+      "PUT kv/new?cas=0 six",
+      "PUT kv/new?cas=999999 seven",
+      "DELETE kv/new?cas=0",
+      "DELETE kv/x?cas=5",
+    ],
+    ...[
+      "DELETE kv/z",
+      "DELETE kv/a/?recurse",
+      "GET kv/?recurse",
+      "GET kv/ab?index=1",
+      "GET kv/ab?index=999999&wait=10ms",
+    ],
+    ...[
+      "GET status/leader",
+      "GET status/peers",
+      "GET catalog/datacenters",
+      "GET catalog/node/none",
+    ],
+    ...[
+      "GET health/service/none",
+      "GET catalog/service/none",
+      "GET health/service/web?near=_agent&stale",
+    ],
+    ...[
+      "GET catalog/services?dc=none",
+      "GET kv/a?dc=none",
+      "GET catalog/services?index=x",
+      "GET catalog/services?wait=1",
+    ],
+    ...[
+      "GET catalog/service/",
+      "GET health/service/web?passing=x",
+      "GET agent/service/register",
+      "PUT agent/service/maintenance/w1",
+    ],
+    ...[`${register} {"ID":"x"}`, 'PUT agent/check/update/service:w2 {"Status":"x"}'],
+  ]) {
+    await same(line, line.split(" ")[2]);
+  }
+
+  const [ours, theirs] = await both("GET agent/self");
+  for (const field of ["Datacenter", "NodeName"])
+    assert.equal(ours.json.Config[field], theirs.json.Config[field]);
+  for (const line of [
+    "PUT agent/service/maintenance/none?enable=true",
+    `${register} {"Name":"x","Typo":1}`,
+    "GET kv/a?stale&consistent",
+  ]) {
+    const [ourError, theirError] = await both(line, line.split(" ")[2]);
+    assert.ok(ourError.status >= 400);
+    assert.equal(ourError.status, theirError.status, line);
+  }
+});

@@ -1,0 +1,42 @@
+/** Errors as Consul sends them: a status and one line of plain text. */
+
+import { isCatalogError } from "@kvorum/catalog";
+import { ClientError } from "@kvorum/client";
+import { Problem, problemOfCall } from "../plain-api/problems.ts";
+
+export function httpError(status: number, message: string): Problem {
+  return new Problem({ code: "Consul", status, title: message, advice: "" }, message);
+}
+
+export const unsupported = (feature: string): Problem =>
+  httpError(400, `${feature} is not supported by Kvorum's Consul API`);
+
+/** A missing checker is a 500, because Spring Cloud Consul 5 ignores a 4xx response to a registration. */
+const catalogStatuses = { Invalid: 400, NotFound: 404, Conflict: 409, NoChecker: 500 } as const;
+
+/** Returns null for an unexpected error. Clients match the first words of the 403 and 500 messages. */
+export function describeError(error: unknown): { status: number; message: string } | null {
+  if (isCatalogError(error)) return { status: catalogStatuses[error.code], message: error.message };
+  const problem =
+    error instanceof ClientError ? problemOfCall(error.status, error.description, "write") : error;
+  if (!(problem instanceof Problem)) return null;
+  switch (problem.code) {
+    case "UserEmpty":
+      return {
+        status: 403,
+        message: "Permission denied: auth is enabled; send user:password as the token",
+      };
+    case "AuthFailed":
+    case "NoPasswordUser":
+      return {
+        status: 403,
+        message: "ACL not found: the token must be user:password of an etcd user",
+      };
+    case "PermissionDenied":
+      return { status: 403, message: "Permission denied" };
+    case "NoLeader":
+      return { status: 500, message: "No cluster leader" };
+    default:
+      return { status: problem.status, message: problem.message };
+  }
+}

@@ -1,0 +1,52 @@
+/** Consul's blocking queries: `?index=N` delays the response until the result's index exceeds N. */
+
+import type { Timers } from "@kvorum/base";
+import { httpError } from "../errors.ts";
+import { DEFAULT_WAIT_MS, MAX_BLOCKING_QUERIES, MAX_WAIT_MS, WAIT_JITTER } from "../limits.ts";
+import type { ConsulRequest } from "./route.ts";
+
+export interface Watched<State extends { readonly index: number }> {
+  read(): Promise<State>;
+  /** Resolves when `state` may be outdated, or when `signal` is aborted. */
+  changed(state: State, signal: AbortSignal): Promise<void>;
+}
+
+export class BlockingQueries {
+  /** The number of queries that are waiting. */
+  count = 0;
+  readonly #timers: Timers;
+
+  constructor(timers: Timers) {
+    this.#timers = timers;
+  }
+
+  /** Returns the first state whose index exceeds `?index`, or the current one after `?wait`. */
+  async run<State extends { readonly index: number }>(
+    { calls, query, signal }: ConsulRequest,
+    watched: Watched<State>,
+  ): Promise<State> {
+    const knownIndex = query.index("index") ?? 0;
+    const waitMs = query.waitMs > 0 ? Math.min(query.waitMs, MAX_WAIT_MS) : DEFAULT_WAIT_MS;
+    let state = await watched.read();
+    if (state.index > knownIndex) return state;
+    if (this.count >= MAX_BLOCKING_QUERIES) throw httpError(429, "Too many blocking queries");
+    const stop = new AbortController();
+    const timer = this.#timers.after(waitMs * (1 + WAIT_JITTER * Math.random()), () =>
+      stop.abort(),
+    );
+    signal.addEventListener("abort", () => stop.abort());
+    this.count++;
+    try {
+      while (state.index <= knownIndex && !stop.signal.aborted) {
+        calls.throwIfCanceled();
+        await watched.changed(state, stop.signal);
+        calls.throwIfCanceled();
+        state = await watched.read();
+      }
+      return state;
+    } finally {
+      this.count--;
+      timer.cancel();
+    }
+  }
+}

@@ -1,0 +1,45 @@
+/** A route of the Consul API. */
+
+import type { Calls } from "../../plain-api/data/calls.ts";
+import type { OutputBudget } from "../../plain-api/http/output.ts";
+import type { Query } from "./query.ts";
+
+export interface Route {
+  readonly method: "GET" | "PUT" | "DELETE";
+  /** The path below `/v1/`. If it ends with a slash, the remainder of the path is the `target`. */
+  readonly path: string;
+  /** The query parameters besides the common ones. */
+  readonly parameters?: readonly string[];
+  /** Whether `dc` may name an imported data center. */
+  readonly readsImports?: boolean;
+  /** A route without this member ignores the body. */
+  readonly maxBodyBytes?: number;
+  handle(request: ConsulRequest): Promise<Reply> | Reply;
+}
+
+export interface ConsulRequest {
+  /** Percent-decoded. */
+  readonly target: Buffer;
+  readonly query: Query;
+  readonly body: Buffer;
+  /** The client's IP address. */
+  readonly clientHost: string;
+  /** True if auth is enabled and the request has no credentials. */
+  readonly isAnonymous: boolean;
+  readonly calls: Calls;
+  readonly budget: OutputBudget;
+  /** Aborted when the client disconnects or shutdown starts. */
+  readonly signal: AbortSignal;
+}
+
+export interface Reply {
+  readonly status: number;
+  /** A string is JSON, unless it is empty. Bytes are sent as plain text. */
+  readonly body: string | Uint8Array;
+  /** The `X-Consul-Index` of a route that supports blocking queries. */
+  readonly index?: number;
+}
+
+export const EMPTY_REPLY: Reply = { status: 200, body: "" };
+
+export const jsonReply = (value: unknown): Reply => ({ status: 200, body: JSON.stringify(value) });

@@ -1,0 +1,33 @@
+/** Consul clients cannot renew a token, so a token is `user:password` of an etcd user. */
+
+import type { ExtensionHost, HttpExchange } from "@kvorum/server/extension";
+import type { Caller } from "../../plain-api/data/calls.ts";
+import {
+  certificateIdentity,
+  originOf,
+  verifyUserPassword,
+} from "../../plain-api/http/credentials.ts";
+import type { Query } from "./query.ts";
+
+/** The caller has no identity if auth is off or there are no credentials. @throws Problem for wrong ones. */
+export async function identify(
+  host: ExtensionHost,
+  exchange: HttpExchange,
+  query: Query,
+): Promise<Caller> {
+  const origin = originOf(exchange);
+  if (!host.replica.isAuthEnabled) return origin;
+  const token = tokenOf(exchange, query);
+  if (token === "") return { ...origin, identity: certificateIdentity(host, exchange) };
+  const { identity } = await verifyUserPassword(host, exchange, token);
+  return { ...origin, identity };
+}
+
+function tokenOf(exchange: HttpExchange, query: Query): string {
+  // Node.js decodes headers as Latin-1, but passwords are UTF-8.
+  const header = (name: string) => Buffer.from(exchange.header(name) ?? "", "latin1").toString();
+  const [, scheme = "", value = ""] = /^(bearer|basic) +(.*)$/i.exec(header("authorization")) ?? [];
+  const authorization =
+    scheme.toLowerCase() === "basic" ? Buffer.from(value, "base64").toString() : value;
+  return query.get("token") || header("x-consul-token") || authorization;
+}

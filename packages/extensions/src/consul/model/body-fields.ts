@@ -1,0 +1,86 @@
+/** Reads a JSON object as Consul does: names match in any case, and null is the same as absent. */
+
+import { parseDuration, ValueError } from "@kvorum/base";
+import { isObject } from "@kvorum/catalog";
+import { httpError, unsupported } from "../errors.ts";
+
+/** Consul also accepts the snake case of its configuration files. */
+const normalize = (name: string): string => name.toLowerCase().replaceAll("_", "");
+
+const isZero = (value: unknown): boolean => !value || (Array.isArray(value) && value.length === 0);
+
+/** Client libraries send the zero value of every field that the application has not set. */
+export const isUnset = (value: unknown): boolean =>
+  isZero(value) || (isObject(value) && Object.values(value).every(isZero));
+
+export class BodyFields {
+  readonly #path: string;
+  /** The fields that have not been read, by normalized name. */
+  readonly #unread: Map<string, { readonly name: string; readonly value: unknown }>;
+
+  /** @param path - the name of the object in error messages; empty for the body itself. */
+  constructor(object: unknown, path = "") {
+    if (!isObject(object))
+      throw httpError(400, `Request decode failed: ${path || "the body"} must be a JSON object`);
+    this.#path = path === "" ? "" : `${path}.`;
+    this.#unread = new Map(
+      Object.entries(object).map(([name, value]) => [normalize(name), { name, value }]),
+    );
+  }
+
+  /** Each field can be read only once. */
+  take(name: string): unknown {
+    const field = this.#unread.get(normalize(name));
+    this.#unread.delete(normalize(name));
+    return field?.value ?? undefined;
+  }
+
+  string(name: string): string {
+    const value = this.take(name) ?? "";
+    if (typeof value !== "string") throw this.invalid(name, "a string");
+    return value;
+  }
+
+  boolean(name: string): boolean {
+    const value = this.take(name) ?? false;
+    if (typeof value !== "boolean") throw this.invalid(name, "true or false");
+    return value;
+  }
+
+  integer(name: string, max: number): number {
+    const value = this.take(name) ?? 0;
+    if (typeof value === "number" && Number.isInteger(value) && value >= 0 && value <= max)
+      return value;
+    throw this.invalid(name, `an integer from 0 to ${max}`);
+  }
+
+  list(name: string): readonly unknown[] {
+    const value = this.take(name) ?? [];
+    if (!Array.isArray(value)) throw this.invalid(name, "a list");
+    return value;
+  }
+
+  /** Reads a Go duration or a number of nanoseconds. Returns 0 if the field is absent. */
+  durationMs(name: string): number {
+    const value = this.take(name) || 0;
+    try {
+      const nanoseconds = typeof value === "string" ? Number(parseDuration(value)) : value;
+      if (typeof nanoseconds === "number" && nanoseconds >= 0) return Math.ceil(nanoseconds / 1e6);
+    } catch (error) {
+      if (!(error instanceof ValueError)) throw error;
+    }
+    throw this.invalid(name, 'a duration such as "10s"');
+  }
+
+  /** Call this last. @throws Problem for any other field that is set, so that none is ignored. */
+  rejectUnread(): void {
+    for (const { name, value } of this.#unread.values()) {
+      if (!isUnset(value))
+        throw unsupported(`The field ${JSON.stringify(this.#path + name.slice(0, 64))}`);
+    }
+  }
+
+  invalid(name: string, expected: string): Error {
+    return httpError(400, `Request decode failed: ${this.#path}${name} must be ${expected}`);
+  }
+}

@@ -1,0 +1,203 @@
+/** Presents the catalog in Consul's JSON shapes, showing only what one caller may read. */
+
+import { createHash } from "node:crypto";
+import { isIP } from "node:net";
+import { type HealthState, type Instance, type NodeFacts, nodeKey } from "@kvorum/catalog";
+import type { VisibleCatalog } from "../../catalog/api/visible-catalog.ts";
+import { isConsulInstance, serviceIdOf } from "./agent-index.ts";
+
+const NO_FACTS: NodeFacts = { node: null, nodeDrain: null };
+
+export interface ConsulCheck {
+  readonly Node: string;
+  readonly CheckID: string;
+  readonly Name: string;
+  readonly Status: HealthState;
+  readonly Notes: string;
+  readonly Output: string;
+  readonly ServiceID: string;
+  readonly ServiceName: string;
+  readonly ServiceTags: readonly string[];
+  readonly Type: string;
+  readonly CreateIndex: number;
+  readonly ModifyIndex: number;
+}
+
+type CheckFields = Pick<ConsulCheck, "CheckID" | "Name" | "Status"> & Partial<ConsulCheck>;
+
+/** An instance without a node is shown on a node that is named after its host. */
+export const nodeNameOf = ({ host, node }: Instance): string => node || host;
+
+/** A UUID that every member derives from the node's name. Traefik identifies instances by it. */
+export function nodeIdOf(datacenter: string, node: string): string {
+  const hex = createHash("sha256").update(`${datacenter}/${node}`).digest("hex");
+  return hex.replace(/^(.{8})(.{4})(.{4})(.{4})(.{12}).*/, "$1-$2-$3-$4-$5");
+}
+
+export class Presenter {
+  readonly #catalog: VisibleCatalog;
+  readonly #datacenter: string;
+
+  constructor(catalog: VisibleCatalog, datacenter: string) {
+    this.#catalog = catalog;
+    this.#datacenter = datacenter;
+  }
+
+  isVisible(instance: Instance): boolean {
+    return this.#catalog.instance(instance) !== null;
+  }
+
+  /** Whether the node has an agent whose record the caller may read. */
+  hasAgent(name: string): boolean {
+    return this.#facts(name).node !== null;
+  }
+
+  /** @param instance - any instance of the node, which supplies the address if there is no agent. */
+  node(name: string, instance: Instance | undefined) {
+    const { node } = this.#facts(name);
+    const address = node?.address || (isIP(name) === 0 ? (instance?.host ?? "") : name);
+    return {
+      ID: nodeIdOf(this.#datacenter, name),
+      Node: name,
+      Address: address,
+      Datacenter: this.#datacenter,
+      TaggedAddresses: { lan: address, wan: address },
+      Meta: node?.metadata ?? {},
+      // Nodes are derived from instances and agents, so they have no revisions.
+      CreateIndex: 1,
+      ModifyIndex: 1,
+    };
+  }
+
+  service(instance: Instance) {
+    const { definition, keys, weight } = instance;
+    return {
+      ID: serviceIdOf(instance),
+      Service: instance.service,
+      Tags: instance.tags,
+      Address: instance.host,
+      Meta: instance.metadata,
+      Port: instance.port,
+      Weights: {
+        Passing: definition?.weight ?? weight,
+        Warning: definition?.warningWeight ?? weight,
+      },
+      EnableTagOverride: false,
+      CreateIndex: instance.createRevision,
+      ModifyIndex: keys.definition?.revision ?? instance.modRevision,
+    };
+  }
+
+  /** The flat shape of `catalog/service`. */
+  catalogService(instance: Instance) {
+    const { Meta, ...node } = this.node(nodeNameOf(instance), instance);
+    const service = this.service(instance);
+    return {
+      ...node,
+      NodeMeta: Meta,
+      ServiceKind: "",
+      ServiceID: service.ID,
+      ServiceName: service.Service,
+      ServiceTags: service.Tags,
+      ServiceAddress: service.Address,
+      ServiceWeights: service.Weights,
+      ServiceMeta: service.Meta,
+      ServicePort: service.Port,
+      ServiceEnableTagOverride: false,
+      CreateIndex: service.CreateIndex,
+      ModifyIndex: service.ModifyIndex,
+    };
+  }
+
+  nodeChecks(name: string): ConsulCheck[] {
+    const { node, nodeDrain } = this.#facts(name);
+    const checks: CheckFields[] = [
+      {
+        CheckID: "serfHealth",
+        Name: "Serf Health Status",
+        Status: "passing",
+        Output: "Agent alive and reachable",
+      },
+      ...(node?.checks ?? []).map(({ id, reason, state }) => ({
+        CheckID: id,
+        Name: id,
+        Status: state,
+        Output: reason,
+      })),
+    ];
+    if (nodeDrain !== null) checks.push(maintenance("_node_maintenance", "Node", nodeDrain.reason));
+    return checks.map((fields) => withDefaults(name, fields));
+  }
+
+  serviceChecks(instance: Instance): ConsulCheck[] {
+    const definition = this.#catalog.instance(instance)?.definition;
+    if (!definition) return [];
+    const { checks, drain } = definition;
+    const ServiceID = serviceIdOf(instance);
+    const all = checks.map(
+      ({ id, name, notes, type }, index): CheckFields => ({
+        // The IDs of other checks, such as `http`, are unique only within their instance.
+        CheckID: isConsulInstance(instance) ? id : `service:${ServiceID}:${id}`,
+        Name: name || id,
+        Status: instance.checks[index]!.state,
+        Notes: notes,
+        Output: instance.checks[index]!.reason,
+        Type: type,
+      }),
+    );
+    if (drain !== null)
+      all.push(maintenance(`_service_maintenance:${ServiceID}`, "Service", drain.reason));
+    const shown = [...all, ...this.nodeChecks(nodeNameOf(instance))];
+    const isOut = instance.state === "critical" || instance.drain !== null;
+    if (isOut && !shown.some(({ Status }) => Status === "critical")) {
+      // Flap damping, or a node that the caller may not read. Clients must still avoid the instance.
+      all.push({
+        CheckID: `_service_unlisted:${ServiceID}`,
+        Name: "Service Unlisted",
+        Status: "critical",
+        Output: "The instance is flapping, or its node is unhealthy or drained",
+      });
+    }
+    const common = {
+      ServiceID,
+      ServiceName: instance.service,
+      ServiceTags: instance.tags,
+      CreateIndex: instance.createRevision,
+      ModifyIndex: instance.modRevision,
+    };
+    return all.map((fields) => withDefaults(nodeNameOf(instance), { ...fields, ...common }));
+  }
+
+  #facts(name: string): NodeFacts {
+    const { canRead, view } = this.#catalog;
+    const isLocal = this.#datacenter === view.layout.datacenter;
+    return isLocal && canRead(nodeKey(name)) ? view.nodeFacts(name) : NO_FACTS;
+  }
+}
+
+/** Spring Cloud Consul recognizes maintenance mode by the check's name. */
+function maintenance(CheckID: string, subject: "Node" | "Service", reason: string): CheckFields {
+  const fallback = `Maintenance mode is enabled for this ${subject.toLowerCase()}, but no reason was provided. This is a default message.`;
+  return {
+    CheckID,
+    Name: `${subject} Maintenance Mode`,
+    Status: "critical",
+    Notes: reason || fallback,
+    Type: "maintenance",
+  };
+}
+
+function withDefaults(Node: string, fields: CheckFields): ConsulCheck {
+  return {
+    Node,
+    Notes: "",
+    Output: "",
+    ServiceID: "",
+    ServiceName: "",
+    ServiceTags: [],
+    Type: "",
+    CreateIndex: 1,
+    ModifyIndex: 1,
+    ...fields,
+  };
+}

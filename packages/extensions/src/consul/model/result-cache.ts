@@ -1,0 +1,82 @@
+/**
+ * Gives each catalog result the index of its last change. The catalog has one revision per service
+ * and one per data center, so a result keeps its index for as long as it renders to the same JSON.
+ * Queries for the same result also share the work of rendering it.
+ */
+
+import { MAX_CACHED_RESULT_BYTES, MAX_CACHED_RESULTS } from "../limits.ts";
+
+export interface Result {
+  readonly body: string;
+  readonly index: number;
+}
+
+export interface ResultVersion {
+  /** The last revision that may have changed the result. */
+  readonly revision: number;
+  /** Differs whenever the result may differ. */
+  readonly tag: string;
+}
+
+interface Entry {
+  readonly tag: string;
+  readonly result: Promise<Result>;
+  bytes: number;
+}
+
+export class ResultCache {
+  /** Least recently used first. */
+  readonly #entries = new Map<string, Entry>();
+  #bytes = 0;
+
+  get(
+    key: string,
+    { revision, tag }: ResultVersion,
+    render: () => Promise<string>,
+  ): Promise<Result> {
+    const previous = this.#entries.get(key);
+    this.#delete(key);
+    const entry =
+      previous?.tag === tag
+        ? previous
+        : { tag, bytes: previous?.bytes ?? 0, result: next(previous?.result, revision, render()) };
+    this.#insert(key, entry);
+    if (entry !== previous) void this.#settle(key, entry);
+    return entry.result;
+  }
+
+  /** Accounts for the size of a finished result. A failed one is dropped; its callers get the error. */
+  async #settle(key: string, entry: Entry): Promise<void> {
+    const result = await entry.result.catch(() => null);
+    if (this.#entries.get(key) !== entry) return;
+    this.#delete(key);
+    if (result === null) return;
+    entry.bytes = key.length + result.body.length;
+    this.#insert(key, entry);
+  }
+
+  #insert(key: string, entry: Entry): void {
+    this.#entries.set(key, entry);
+    this.#bytes += entry.bytes;
+    for (const oldest of this.#entries.keys()) {
+      if (this.#entries.size <= MAX_CACHED_RESULTS && this.#bytes <= MAX_CACHED_RESULT_BYTES) break;
+      this.#delete(oldest);
+    }
+  }
+
+  #delete(key: string): void {
+    this.#bytes -= this.#entries.get(key)?.bytes ?? 0;
+    this.#entries.delete(key);
+  }
+}
+
+async function next(
+  previous: Promise<Result> | undefined,
+  revision: number,
+  rendering: Promise<string>,
+): Promise<Result> {
+  const [before, body] = await Promise.all([previous, rendering]);
+  if (before?.body === body) return before;
+  // A change of permissions alters the result without a new revision.
+  return { body, index: Math.max(revision, (before?.index ?? 0) + 1) };
+}

@@ -1,0 +1,106 @@
+/** Reads the in-memory catalog for a request, with its consistency, permissions and blocking. */
+
+import type { CatalogView, Datacenter, Services } from "@kvorum/catalog";
+import type { CatalogFollower } from "@kvorum/library/catalog";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { catchUp, VisibleCatalog } from "../../catalog/api/visible-catalog.ts";
+import { httpError } from "../errors.ts";
+import type { BlockingQueries } from "../http/blocking.ts";
+import type { ConsulRequest, Reply } from "../http/route.ts";
+import { Presenter } from "../model/presenter.ts";
+import { type Result, ResultCache, type ResultVersion } from "../model/result-cache.ts";
+
+export interface CatalogQuery {
+  /** Identifies the result among those of one data center and one user. */
+  readonly key: readonly unknown[];
+  /** The only service that the result depends on, if there is one. */
+  readonly service?: string;
+  /** Returns JSON. It must take what it needs from `services` before it first yields. */
+  render(presenter: Presenter, services: Services): Generator<void, string>;
+}
+
+export class CatalogReader {
+  readonly view: CatalogView;
+  readonly #host: ExtensionHost;
+  readonly #follower: CatalogFollower;
+  readonly #blocking: BlockingQueries;
+  readonly #cache = new ResultCache();
+
+  constructor(host: ExtensionHost, follower: CatalogFollower, blocking: BlockingQueries) {
+    this.view = follower.view;
+    this.#host = host;
+    this.#follower = follower;
+    this.#blocking = blocking;
+  }
+
+  /** Waits until the view has every committed change. */
+  catchUp({ calls }: ConsulRequest): Promise<void> {
+    return catchUp(this.#follower, calls, {});
+  }
+
+  /** Lists are filtered instead of denied, because Spring's health indicator sends no token. */
+  async open({ calls, isAnonymous }: ConsulRequest, stale: boolean): Promise<VisibleCatalog> {
+    if (!isAnonymous) return await VisibleCatalog.open(this.#follower, calls, { stale });
+    await catchUp(this.#follower, calls, { stale });
+    return VisibleCatalog.empty(this.view);
+  }
+
+  async read(request: ConsulRequest, query: CatalogQuery): Promise<Reply> {
+    const name = request.query.get("dc") || this.view.layout.datacenter;
+    const key = JSON.stringify([name, request.calls.caller.identity ?? null, ...query.key]);
+    const { body, index } = await this.#blocking.run<Result & ResultVersion>(request, {
+      read: async () => {
+        const { authRevision } = this.#host.replica;
+        const presenter = new Presenter(await this.open(request, request.query.isStale), name);
+        const datacenter = this.#datacenter(name);
+        if (datacenter === null) throw httpError(500, "No path to datacenter");
+        const version = this.#version(datacenter, query, authRevision);
+        const render = () => this.#host.runSliced(query.render(presenter, datacenter.services));
+        return { ...version, ...(await this.#cache.get(key, version, render)) };
+      },
+      changed: ({ tag }, signal) =>
+        this.#until(signal, () => {
+          const datacenter = this.#datacenter(name);
+          return (
+            datacenter === null ||
+            this.#version(datacenter, query, this.#host.replica.authRevision).tag !== tag
+          );
+        }),
+    });
+    return { status: 200, body, index };
+  }
+
+  /** Returns null for an unknown data center and for a lapsed import. */
+  #datacenter(name: string): Datacenter | null {
+    const datacenter = this.view.datacenter(name);
+    return datacenter?.isAvailable ? datacenter : null;
+  }
+
+  #version(
+    { services }: Datacenter,
+    { service }: CatalogQuery,
+    authRevision: number,
+  ): ResultVersion {
+    // A change of a node also changes the revision of each service on it.
+    const revisions =
+      service === undefined
+        ? [services.revision, this.view.nodesRevision]
+        : [services.revisionOf(service)];
+    const tag = [...revisions, authRevision, this.#host.replica.isAuthEnabled].join();
+    return { revision: Math.max(...revisions), tag };
+  }
+
+  #until(signal: AbortSignal, condition: () => boolean): Promise<void> {
+    return new Promise((resolve) => {
+      const check = (): void => {
+        if (!signal.aborted && !condition()) return;
+        unsubscribe();
+        signal.removeEventListener("abort", check);
+        resolve();
+      };
+      const unsubscribe = this.view.subscribe(check);
+      signal.addEventListener("abort", check);
+      check();
+    });
+  }
+}

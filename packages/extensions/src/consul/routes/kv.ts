@@ -1,0 +1,198 @@
+/** `/v1/kv/`. The Consul key `a/b` is the etcd key `consul/a/b`, and its indexes are revisions. */
+
+import { kv, watchMethod } from "@kvorum/client";
+import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import type { Calls } from "../../plain-api/data/calls.ts";
+import { type Interval, ofKey, ofPrefix, toRequest } from "../../plain-api/data/ranges.ts";
+import { openView, permittedParts } from "../../plain-api/data/read-view.ts";
+import { Problem } from "../../plain-api/problems.ts";
+import { httpError } from "../errors.ts";
+import type { BlockingQueries } from "../http/blocking.ts";
+import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
+
+const PREFIX = Buffer.from("consul/");
+
+interface KvState {
+  /** The parts of the requested range that the caller may read. */
+  readonly intervals: readonly Interval[];
+  readonly revision: number;
+  readonly index: number;
+}
+
+export function kvRoutes(host: ExtensionHost, blocking: BlockingQueries): Route[] {
+  return [
+    {
+      method: "GET",
+      path: "kv/",
+      parameters: ["recurse", "keys", "separator", "raw"],
+      handle: (request) => get(request, blocking),
+    },
+    {
+      method: "PUT",
+      path: "kv/",
+      parameters: ["cas"],
+      maxBodyBytes: host.config.maxRequestBytes,
+      handle: put,
+    },
+    { method: "DELETE", path: "kv/", parameters: ["recurse", "cas"], handle: remove },
+  ];
+}
+
+async function get(request: ConsulRequest, blocking: BlockingQueries): Promise<Reply> {
+  const { budget, calls, query, target } = request;
+  const keysOnly = query.has("keys");
+  const isPrefix = keysOnly || query.has("recurse");
+  const interval = isPrefix ? prefixOf(request) : ofKey(keyOf(request));
+  const { index, intervals, revision } = await blocking.run<KvState>(request, {
+    async read() {
+      const parts = await permittedParts(calls, interval);
+      if (parts.length === 0) throw new Problem("PermissionDenied");
+      const view = await openView(calls, parts, { stale: query.isStale });
+      const newest = await calls.host.runSliced(newestChange(calls.host, parts, view.revision));
+      return { intervals: parts, revision: view.revision, index: newest };
+    },
+    changed: (state, signal) => nextChange(calls, interval, state.revision, signal),
+  });
+  return await budget.withPageSlot(async () => {
+    let entries: mvccpb.KeyValue[] = [];
+    for (const part of intervals) {
+      const range = { ...toRequest(part), revision, keysOnly, serializable: true };
+      entries = entries.concat((await calls.call(kv.range, range, { isStale: true })).kvs);
+    }
+    if (entries.length === 0 && !(keysOnly && target.length === 0))
+      return { status: 404, body: "", index };
+    if (!isPrefix && query.has("raw")) return { status: 200, body: entries[0]!.value, index };
+    const separator = query.get("separator") ?? "";
+    const job = keysOnly ? keysJson(entries, target.toString(), separator) : entriesJson(entries);
+    return { status: 200, body: await calls.host.runSliced(job), index };
+  });
+}
+
+/** The last revision that changed a key of `intervals`, including deletions, and at least 1. */
+function* newestChange(
+  { replica }: ExtensionHost,
+  intervals: readonly Interval[],
+  revision: number,
+): Generator<void, number> {
+  let newest = 1;
+  for (const { start, end } of intervals) {
+    for (let from: Uint8Array | null = start; from !== null; yield) {
+      const step = replica.keys.newestChange({ start: from, end }, revision);
+      newest = Math.max(newest, step.revision);
+      from = step.next;
+    }
+  }
+  return newest;
+}
+
+/** Nothing of the watch reaches the client, so it needs no permission. The next read checks that. */
+async function nextChange(
+  calls: Calls,
+  interval: Interval,
+  after: number,
+  signal: AbortSignal,
+): Promise<void> {
+  if (signal.aborted) return;
+  const stream = calls.open(watchMethod.path, { identity: "system", isStale: true });
+  const cancel = (): void => stream.cancel("canceled");
+  signal.addEventListener("abort", cancel);
+  stream.write(
+    watchMethod.encode({ createRequest: { ...toRequest(interval), startRevision: after + 1 } }),
+  );
+  try {
+    for await (const { canceled, events } of calls.responses(stream, watchMethod.decode)) {
+      if (canceled || events.length > 0) return;
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+  } finally {
+    signal.removeEventListener("abort", cancel);
+  }
+}
+
+function* entriesJson(entries: readonly mvccpb.KeyValue[]): Generator<void, string> {
+  const items: string[] = [];
+  for (const { createRevision, key, modRevision, value } of entries) {
+    const item = {
+      LockIndex: 0,
+      Key: nameOf(key),
+      Flags: 0,
+      Value: value.length === 0 ? null : Buffer.from(value).toString("base64"),
+      CreateIndex: createRevision,
+      ModifyIndex: modRevision,
+    };
+    items.push(JSON.stringify(item));
+    yield;
+  }
+  return `[${items.join(",")}]`;
+}
+
+/** With a separator, each key is cut after the first separator that follows the prefix. */
+function* keysJson(
+  entries: readonly mvccpb.KeyValue[],
+  prefix: string,
+  separator: string,
+): Generator<void, string> {
+  const names = new Set<string>();
+  for (const { key } of entries) {
+    const name = nameOf(key);
+    const position = separator === "" ? -1 : name.indexOf(separator, prefix.length);
+    names.add(position < 0 ? name : name.slice(0, position + separator.length));
+    yield;
+  }
+  return JSON.stringify([...names]);
+}
+
+async function put(request: ConsulRequest): Promise<Reply> {
+  const { body, calls, query } = request;
+  const key = keyOf(request);
+  const cas = query.index("cas");
+  if (cas === null) {
+    await calls.call(kv.put, { key, value: body });
+    return jsonReply(true);
+  }
+  const { succeeded } = await calls.call(kv.txn, {
+    compare: [hasModRevision(key, cas)],
+    success: [{ requestPut: { key, value: body } }],
+  });
+  return jsonReply(succeeded);
+}
+
+async function remove(request: ConsulRequest): Promise<Reply> {
+  const { calls, query } = request;
+  const cas = query.index("cas");
+  if (query.has("recurse") && cas !== null)
+    throw httpError(400, "Conflicting flags: cas and recurse");
+  const range = toRequest(query.has("recurse") ? prefixOf(request) : ofKey(keyOf(request)));
+  if (cas === null) {
+    await calls.call(kv.deleteRange, range);
+    return jsonReply(true);
+  }
+  const { responses, succeeded } = await calls.call(kv.txn, {
+    compare: [hasModRevision(range.key, cas)],
+    success: [{ requestDeleteRange: range }],
+    failure: [{ requestRange: { ...range, countOnly: true } }],
+  });
+  // Consul also reports success if the key does not exist.
+  return jsonReply(succeeded || responses[0]?.responseRange?.count === 0);
+}
+
+/** A key that does not exist has revision 0, which is what `cas=0` means. */
+function hasModRevision(key: Uint8Array, modRevision: number) {
+  return {
+    key,
+    target: pb.CompareTarget.MOD,
+    result: pb.CompareResult.EQUAL,
+    modRevision: BigInt(modRevision),
+  };
+}
+
+function keyOf({ target }: ConsulRequest): Buffer {
+  if (target.length === 0) throw httpError(400, "Missing key name");
+  return Buffer.concat([PREFIX, target]);
+}
+
+const prefixOf = ({ target }: ConsulRequest): Interval => ofPrefix(Buffer.concat([PREFIX, target]));
+
+const nameOf = (key: Uint8Array): string => Buffer.from(key.subarray(PREFIX.length)).toString();

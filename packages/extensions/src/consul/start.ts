@@ -1,0 +1,36 @@
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { counter, createMetrics, gauge } from "@kvorum/telemetry";
+import { sharedCatalog } from "../catalog/shared-catalog.ts";
+import type { Flags } from "./flags.ts";
+import { BlockingQueries } from "./http/blocking.ts";
+import { Dispatcher } from "./http/dispatcher.ts";
+import { AgentIndex } from "./model/agent-index.ts";
+import { agentRoutes } from "./routes/agent.ts";
+import { catalogRoutes } from "./routes/catalog.ts";
+import { CatalogReader } from "./routes/catalog-reader.ts";
+import { kvRoutes } from "./routes/kv.ts";
+import { statusRoutes } from "./routes/status.ts";
+
+export async function start(host: ExtensionHost<Flags>): Promise<void> {
+  const metrics = createMetrics(host.metrics, {
+    responses: counter("kvorum_consul_responses_total", "Responses of the Consul API.", "status"),
+    waiting: gauge("kvorum_consul_blocking_queries", "Blocking queries that are waiting."),
+  });
+  const blocking = new BlockingQueries(host.timers);
+  metrics.waiting.readFrom(() => blocking.count);
+  const reader = new CatalogReader(host, sharedCatalog(host), blocking);
+  const index = new AgentIndex(reader.view, host.flags["consul-id-scope"] === "cluster");
+  const dispatcher = new Dispatcher(host, {
+    routes: [
+      ...agentRoutes(reader, index),
+      ...catalogRoutes(reader),
+      ...kvRoutes(host, blocking),
+      ...statusRoutes(host),
+    ],
+    view: reader.view,
+    onResponse: (status) => metrics.responses.child(String(status)).increment(),
+  });
+  await host.serveHttpOn(host.flags["listen-consul-urls"], (exchange, _path, query) =>
+    dispatcher.handle(exchange, query),
+  );
+}
