@@ -42,4 +42,6 @@ export interface Me {
   readonly isRoot: boolean;
   readonly roles: readonly string[];
   readonly permissions: readonly Permission[];
+  /** The optional features that this member has enabled. */
+  readonly features: readonly string[];
 }

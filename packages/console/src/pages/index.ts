@@ -26,4 +26,5 @@ export const pages: readonly PageDefinition[] = [
   { id: "changes", title: "Changes", group: "Data", icon: icons.Radio, load: () => import("./changes/page.tsx") },
 
   // Operations
+  { id: "maintenance", title: "Maintenance", group: "Operations", icon: icons.Wrench, load: () => import("./maintenance/page.tsx") },
 ];

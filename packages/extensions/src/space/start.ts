@@ -1,9 +1,12 @@
 import type { ExtensionHost } from "@kvorum/server/extension";
+import { addApiFeature } from "../plain-api/feature.ts";
 import type { Flags } from "./flags.ts";
 import { Maintainer } from "./maintainer.ts";
+import { getMaintenance } from "./route.ts";
 
 export function start(host: ExtensionHost<Flags>): void {
   const maintainer = new Maintainer(host);
   host.publishStatus(() => maintainer.section());
+  addApiFeature(host, { name: "maintenance", routes: [getMaintenance] });
   host.run("maintain", () => maintainer.run());
 }
