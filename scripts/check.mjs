@@ -110,7 +110,7 @@ const layers = {
     pure: false,
     imports: [
       ...["base", "net", "proto", "http2", "client", "library", "telemetry", "storage", "store"],
-      ...["command-line", "etcdctl", "etcdutl", "extensions"],
+      ...["catalog", "command-line", "etcdctl", "etcdutl", "extensions"],
     ],
   },
   // Runs in a browser. Its dependencies are compiled into the assets.

@@ -1,13 +1,19 @@
 /** The subcommands of `kvorum`. Each `command.ts` is loaded at startup and imports no implementation. */
 
 import { badArguments, type Command } from "@kvorum/command-line";
+import { agentCommand } from "./agent/command.ts";
 import { memberCommand } from "./member/command.ts";
+import { nodeCommand } from "./node/command.ts";
+import { serviceCommand } from "./service/command.ts";
 
 const commands: readonly Command[] = [
   memberCommand,
   launched("etcd", "Runs a member"),
   launched("etcdctl", "Sends requests to a cluster"),
   launched("etcdutl", "Works on data directories and snapshots offline"),
+  serviceCommand,
+  nodeCommand,
+  agentCommand,
   launched("test-server", "Runs members in memory, for tests"),
   launched("version", "Prints the release and commit"),
 ];

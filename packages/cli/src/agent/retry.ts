@@ -1,0 +1,80 @@
+/** Keeps the agent's tasks running through outages of the cluster. */
+
+import { ClientError, pause, systemTimers } from "@kvorum/client";
+import { LeaseLostError } from "@kvorum/library";
+
+const MIN_BACKOFF_MS = 250;
+const MAX_BACKOFF_MS = 5000;
+
+export type Log = (message: string) => void;
+
+export class RetryableError extends Error {}
+
+/**
+ * Calls `term` again whenever it returns or fails with a retryable error, until `signal` is aborted.
+ * The signal that `term` receives is aborted when that call is over, and `end` aborts it early.
+ */
+export async function runTerms(
+  subject: string,
+  signal: AbortSignal,
+  log: Log,
+  term: (end: AbortController) => Promise<void>,
+): Promise<void> {
+  let backoffMs = MIN_BACKOFF_MS;
+  let lastMessage = "";
+  while (!signal.aborted) {
+    const end = new AbortController();
+    abortWith(end, signal);
+    const startMs = performance.now();
+    try {
+      await term(end);
+      lastMessage = "";
+    } catch (error) {
+      if (signal.aborted) return;
+      if (!isRetryable(error)) throw error;
+      const { message } = error as Error;
+      if (message !== lastMessage) log(`${subject}: ${message}; retrying`);
+      lastMessage = message;
+    } finally {
+      end.abort();
+    }
+    const wasStable = performance.now() - startMs > 2 * MAX_BACKOFF_MS;
+    backoffMs = wasStable ? MIN_BACKOFF_MS : Math.min(2 * backoffMs, MAX_BACKOFF_MS);
+    await pause(backoffMs, signal, systemTimers);
+  }
+}
+
+/** Wrong credentials and missing permissions need an operator, so they stop the agent. */
+function isRetryable(error: unknown): boolean {
+  if (error instanceof LeaseLostError || error instanceof RetryableError) return true;
+  if (!(error instanceof ClientError)) return false;
+  return !["PermissionDenied", "AuthFailed", "UserEmpty"].includes(error.code);
+}
+
+export function abortWith(controller: AbortController, signal: AbortSignal): void {
+  if (signal.aborted) controller.abort();
+  else signal.addEventListener("abort", () => controller.abort(), { signal: controller.signal });
+}
+
+/** Wakes a loop. Notifications that arrive while the loop is busy are merged, and never lost. */
+export class Wakeup {
+  #isPending = false;
+  #resolve = (): void => {};
+
+  notify(): void {
+    this.#isPending = true;
+    this.#resolve();
+  }
+
+  /** Resolves after a notification, after `timeoutMs`, or when `signal` is aborted. */
+  async wait(signal: AbortSignal, timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
+    if (!this.#isPending) {
+      const woken = new AbortController();
+      abortWith(woken, signal);
+      this.#resolve = () => woken.abort();
+      await pause(timeoutMs, woken.signal, systemTimers);
+      woken.abort();
+    }
+    this.#isPending = false;
+  }
+}

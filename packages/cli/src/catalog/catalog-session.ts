@@ -1,0 +1,48 @@
+/** What `kvorum service`, `kvorum node` and `kvorum agent` share. */
+
+import { type CatalogLayout, DEFAULT_LAYOUT, isCatalogError, layoutProblem } from "@kvorum/catalog";
+import { badArguments, CommandError, ExitCode, type Run } from "@kvorum/command-line";
+import type { Etcd } from "@kvorum/library";
+import { CatalogWriter, readCheckers } from "@kvorum/library/catalog";
+import { defineRun, type Session, type SessionOptions } from "../framework/session.ts";
+
+export interface Catalog {
+  readonly etcd: Etcd;
+  readonly layout: CatalogLayout;
+  readonly writer: CatalogWriter;
+}
+
+/** Like `defineRun`, and reports a CatalogError as an expected failure. */
+export function defineCatalogRun(
+  body: (session: Session) => Promise<number | undefined> | Promise<void>,
+  options: SessionOptions = {},
+): Run {
+  return defineRun(async (session) => {
+    try {
+      return (await body(session)) ?? undefined;
+    } catch (error) {
+      if (!isCatalogError(error)) throw error;
+      const exitCode = error.code === "Invalid" ? ExitCode.BadArguments : ExitCode.Error;
+      throw new CommandError(exitCode, error.message, error);
+    }
+  }, options);
+}
+
+export async function openCatalog(session: Session): Promise<Catalog> {
+  const etcd = await session.etcd();
+  const layout = await findLayout(etcd, session.flags.string("catalog-prefix"));
+  return { etcd, layout, writer: new CatalogWriter(etcd, layout.prefix) };
+}
+
+/** Returns the layout that the cluster's checkers publish. A non-empty `prefix` overrides theirs. */
+export async function findLayout(etcd: Etcd, prefix: string): Promise<CatalogLayout> {
+  const found = (await readCheckers(etcd))?.[0] ?? DEFAULT_LAYOUT;
+  const layout = {
+    prefix: prefix || found.prefix,
+    readPrefixes: found.readPrefixes.filter((one) => one !== prefix),
+    datacenter: found.datacenter,
+  };
+  const problem = layoutProblem(layout);
+  if (problem !== null) throw badArguments(problem);
+  return layout;
+}
