@@ -122,6 +122,7 @@ groups:
           severity: warning
         annotations:
           summary: "The audit policy of {{ $labels.instance }} is invalid, and would prevent a restart."
+<<<<<<< Updated upstream
   - name: kvorum-space
     rules:
       - alert: KvorumSpaceRecoveryBlocked
@@ -151,3 +152,40 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} recovered from NOSPACE, but writes failed until it did. Run kvorum usage."
+=======
+  - name: kvorum-catalog
+    rules:
+      - alert: KvorumServiceDown
+        expr: max by (job) (kvorum_catalog_services_down) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $value }} services in {{ $labels.job }} have no healthy instance. Run kvorum service list."
+      - alert: KvorumInstancesUnchecked
+        expr: max by (job) (kvorum_catalog_unchecked_instances) > 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No member of {{ $labels.job }} runs the checks of {{ $value }} instances, so their state is frozen."
+      - alert: KvorumCheckerResigning
+        expr: increase(kvorum_catalog_resignations_total[15m]) > 2
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach most check targets. Check its network and --health-check-allow."
+      - alert: KvorumProbesDelayed
+        expr: min_over_time(kvorum_catalog_waiting_probes[5m]) > 100
+        labels:
+          severity: warning
+        annotations:
+          summary: "Health checks on {{ $labels.instance }} run late. Raise their intervals or lower their timeouts."
+      - alert: KvorumImportExpired
+        expr: max by (job) (kvorum_catalog_expired_imports) > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "An imported data center of {{ $labels.job }} is unavailable for failover. Check kvorum agent."
+>>>>>>> Stashed changes

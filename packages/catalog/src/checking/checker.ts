@@ -8,6 +8,7 @@ import {
   MAX_PROBES_PER_SERVICE,
   MAX_WRITES_IN_FLIGHT,
   SAMPLE_SIZE,
+  SAMPLE_TIMEOUT_MS,
 } from "./limits.ts";
 
 export interface CheckerPorts extends MonitorPorts {
@@ -17,7 +18,7 @@ export interface CheckerPorts extends MonitorPorts {
    * Hands all instances over to the other checkers. Resolves with false, and changes nothing, if this
    * checker is the last one. Must not reject. An agent omits it.
    */
-  resign?(): Promise<boolean>;
+  readonly resign?: () => Promise<boolean>;
 }
 
 /** Monitors the instances that a member or an agent is responsible for, until `stop()`. */
@@ -26,10 +27,9 @@ export class Checker {
   readonly #context: MonitorContext;
   readonly #monitors = new Map<string, InstanceMonitor>();
   readonly #unsubscribe: () => void;
-  #sample: readonly InstanceMonitor[] = [];
-  #sampledMs = Number.NEGATIVE_INFINITY;
-  /** The attempt to resign that the current sample has caused. */
-  #resignation: Promise<boolean> | null = null;
+  /** The outcome of the latest sample, which all failures within a second share. */
+  #sample = { startMs: Number.NEGATIVE_INFINITY, hasResigned: Promise.resolve(false) };
+  #resignation = Promise.resolve(false);
 
   constructor(ports: CheckerPorts) {
     this.#ports = ports;
@@ -38,7 +38,6 @@ export class Checker {
       probes: new FairQueue(ports.timers, MAX_PROBES_IN_FLIGHT, MAX_PROBES_PER_SERVICE),
       writes: new FairQueue(ports.timers, MAX_WRITES_IN_FLIGHT, MAX_WRITES_IN_FLIGHT),
       held: new Set(),
-      onSuspect: () => this.#probeSample(),
       acceptsFailure: () => this.#acceptsFailure(),
     };
     this.#unsubscribe = ports.view.subscribe((change) => this.#onChange(change));
@@ -91,28 +90,43 @@ export class Checker {
 
   /**
    * Regular probes are spread over their interval, so a checker that cannot reach its targets would unlist
-   * many of them before it noticed the pattern. Probing a sample now reveals it before the first write.
+   * many of them before it noticed the pattern. Probing a sample first reveals it before any write.
    */
-  #probeSample(): void {
-    const nowMs = this.#ports.clock.monotonicMs();
-    if (this.#ports.resign === undefined || nowMs - this.#sampledMs < CONFIRMATION_DELAY_MS) return;
-    this.#sampledMs = nowMs;
-    this.#resignation = null;
+  async #acceptsFailure(): Promise<boolean> {
+    const { clock, resign } = this.#ports;
+    if (resign === undefined) return true;
+    const startMs = clock.monotonicMs();
+    if (startMs - this.#sample.startMs >= CONFIRMATION_DELAY_MS) {
+      const hasResigned = this.#mostFail().then((isCutOff) => isCutOff && this.#resignOnce(resign));
+      this.#sample = { startMs, hasResigned };
+    }
+    return !(await this.#sample.hasResigned);
+  }
+
+  #resignOnce(resign: () => Promise<boolean>): Promise<boolean> {
+    this.#resignation = this.#resignation.then((hasResigned) => hasResigned || resign());
+    return this.#resignation;
+  }
+
+  /** Resolves as soon as the majority of the sample is known. */
+  #mostFail(): Promise<boolean> {
     const listed = [...this.#monitors.values()].filter(
       ({ isProbed, instance }) => isProbed && instance.isListed,
     );
-    const length = listed.length < SAMPLE_SIZE ? 0 : SAMPLE_SIZE;
-    this.#sample = Array.from(
-      { length },
-      (_, at) => listed[Math.floor((at * listed.length) / length)]!,
-    );
-    for (const monitor of this.#sample) monitor.expedite();
-  }
-
-  async #acceptsFailure(): Promise<boolean> {
-    const failing = this.#sample.filter(({ isFailing }) => isFailing);
-    if (failing.length <= SAMPLE_SIZE / 2) return true;
-    this.#resignation ??= this.#ports.resign!();
-    return !(await this.#resignation);
+    const { timers, view } = this.#ports;
+    const successors = [...view.checkers.values()].filter(({ value }) => value.canProbe).length - 1;
+    if (listed.length < SAMPLE_SIZE || successors < 1) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      const timer = timers.after(SAMPLE_TIMEOUT_MS, () => resolve(false));
+      const counts = { failed: 0, passed: 0 };
+      for (let at = 0; at < SAMPLE_SIZE; at++) {
+        void listed[Math.floor((at * listed.length) / SAMPLE_SIZE)]!.failsNow().then((fails) => {
+          counts[fails ? "failed" : "passed"]++;
+          if (counts.failed <= SAMPLE_SIZE / 2 && counts.passed < SAMPLE_SIZE / 2) return;
+          timer.cancel();
+          resolve(counts.failed > SAMPLE_SIZE / 2);
+        });
+      }
+    });
   }
 }

@@ -45,7 +45,6 @@ export interface MonitorContext {
   readonly writes: FairQueue;
   /** The monitors whose instances are held by flap damping. */
   readonly held: Set<InstanceMonitor>;
-  onSuspect(): void;
   acceptsFailure(): Promise<boolean>;
 }
 
@@ -85,12 +84,12 @@ export class InstanceMonitor {
     return this.#probed.size > 0;
   }
 
-  get isFailing(): boolean {
-    return [...this.#probed.values()].some(({ loop }) => loop?.isFailing === true);
-  }
-
-  expedite(): void {
-    for (const { loop } of this.#probed.values()) loop?.expedite();
+  /** Probes all checks ahead of schedule, and resolves with whether any fails. */
+  async failsNow(): Promise<boolean> {
+    const results = await Promise.all(
+      [...this.#probed.values()].map(({ loop }) => loop!.failsNow()),
+    );
+    return results.includes(true);
   }
 
   update(instance: Instance): void {
@@ -147,7 +146,6 @@ export class InstanceMonitor {
         onResult: (next) => {
           const hasChanged = !isSame(next, status());
           if (hasChanged) probed.unwritten = next;
-          if (next.state !== "critical" && probed.loop?.isFailing === true) context.onSuspect();
           if (hasChanged || next.state === "critical") this.reconcile();
         },
       },

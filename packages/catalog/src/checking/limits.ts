@@ -2,8 +2,6 @@
 
 /** The delay between a failed probe and the probe that confirms it. */
 export const CONFIRMATION_DELAY_MS = 1000;
-/** After a takeover, the first probes are spread over at most this long. */
-export const TAKEOVER_SPREAD_MS = 4000;
 
 /** Further probes wait in a queue. Their timeout starts when they do. */
 export const MAX_PROBES_IN_FLIGHT = 256;
@@ -24,5 +22,7 @@ export const MAX_HOLD_MS = 300_000;
 /** Enough changes for the hold to reach its maximum. */
 export const MAX_STORED_CHANGES = 16;
 
-/** How many healthy instances a checker probes after a failure, to find out whether it is cut off. */
+/** How many listed instances a checker probes before it unlists one, to find out whether it is cut off. */
 export const SAMPLE_SIZE = 10;
+/** If the sample is undecided after this long, the failure is accepted. */
+export const SAMPLE_TIMEOUT_MS = 5000;

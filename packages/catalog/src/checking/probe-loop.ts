@@ -1,7 +1,7 @@
 import type { Clock, Random, TimerHandle, Timers } from "@kvorum/base";
 import type { ProbeSchedule } from "../model/check.ts";
 import type { CheckResult, CheckStatus } from "../model/records.ts";
-import { CONFIRMATION_DELAY_MS, TAKEOVER_SPREAD_MS } from "./limits.ts";
+import { CONFIRMATION_DELAY_MS } from "./limits.ts";
 import { observe } from "./thresholds.ts";
 
 export interface TimePorts {
@@ -34,6 +34,8 @@ export class ProbeLoop {
   #lastResult: CheckResult | null = null;
   /** The timer or the queue entry of the next probe. */
   #next: TimerHandle | null = null;
+  #nextResult: Promise<boolean> | null = null;
+  #resolveNextResult = (_isFailing: boolean): void => {};
   #isIdle = true;
   #isStopped = false;
 
@@ -41,8 +43,7 @@ export class ProbeLoop {
     this.#schedule = schedule;
     this.#owner = owner;
     this.#ports = ports;
-    const spreadMs = Math.min(schedule.intervalMs, TAKEOVER_SPREAD_MS);
-    this.#probeAfter(owner.status().sinceMs === 0 ? 0 : ports.random.below(spreadMs));
+    this.#probeAfter(0);
   }
 
   /** True if the last probe failed, whether or not that has changed the state. */
@@ -50,16 +51,23 @@ export class ProbeLoop {
     return this.#lastResult?.state === "critical";
   }
 
-  /** Probes ahead of schedule, unless a failure is already being confirmed. */
-  expedite(): void {
-    if (!this.#isIdle || this.isFailing) return;
-    this.#next?.cancel();
-    this.#probeAfter(0);
+  /** Probes ahead of schedule, and resolves with whether that fails. A known failure is not probed again. */
+  failsNow(): Promise<boolean> {
+    if (this.isFailing) return Promise.resolve(true);
+    if (this.#isIdle) {
+      this.#next?.cancel();
+      this.#probeAfter(0);
+    }
+    this.#nextResult ??= new Promise((resolve) => {
+      this.#resolveNextResult = resolve;
+    });
+    return this.#nextResult;
   }
 
   stop(): void {
     this.#isStopped = true;
     this.#next?.cancel();
+    this.#resolveNextResult(false);
   }
 
   #probeAfter(delayMs: number): void {
@@ -76,16 +84,22 @@ export class ProbeLoop {
     this.#isIdle = false;
     const isSuspect = this.isFailing && this.#owner.status().state !== "critical";
     const isConnected = isSuspect && (await this.#owner.isConnected());
-    if (!this.#isStopped) this.#next = this.#owner.enqueue(() => this.#probe(isConnected));
+    if (this.#isStopped) return;
+    this.#next = this.#owner.enqueue(async () => {
+      const startMs = this.#ports.clock.monotonicMs();
+      const result = await this.#owner.probe();
+      // Not awaited: the owner may need further probes to accept a failure, and those need this slot.
+      if (!this.#isStopped) void this.#evaluate(result, startMs, isConnected);
+    });
   }
 
-  async #probe(isConnected: boolean): Promise<void> {
+  async #evaluate(result: CheckResult, startMs: number, isConnected: boolean): Promise<void> {
     const { clock, random } = this.#ports;
-    const startMs = clock.monotonicMs();
+    const isFirst = this.#lastResult === null;
     const wasFailing = this.isFailing;
-    const result = await this.#owner.probe();
-    if (this.#isStopped) return;
     this.#lastResult = result;
+    this.#resolveNextResult(this.isFailing);
+    this.#nextResult = null;
     const status = this.#owner.status();
     const before = { status, streak: this.#streak };
     let after = observe(before, result, this.#schedule, Math.floor(clock.wallMs()));
@@ -94,8 +108,10 @@ export class ProbeLoop {
     if (this.#isStopped) return;
     this.#streak = after.streak;
     const { intervalMs, failuresBeforeCritical } = this.#schedule;
-    // Probing 2 to 10 % early spreads the load, and leaves time for the write within the documented bound.
-    const regularMs = intervalMs * (0.9 + random.below(80) / 1000) + startMs - clock.monotonicMs();
+    // A takeover starts many checks together, so the second probe gets a random phase. Later ones are 5 to 10 %
+    // early, which leaves time for the write within the documented bound.
+    const permille = isFirst ? 200 + random.below(750) : 900 + random.below(50);
+    const regularMs = startMs + (intervalMs * permille) / 1000 - clock.monotonicMs();
     const isSuspect = this.isFailing && after.status.state !== "critical";
     const confirmationMs = failuresBeforeCritical === 1 && !wasFailing ? 0 : CONFIRMATION_DELAY_MS;
     this.#probeAfter(isSuspect ? confirmationMs : regularMs);

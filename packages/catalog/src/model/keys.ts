@@ -8,6 +8,7 @@ export const CATALOG_ROOT = "kvorum/catalog/";
 export const SERVICES_PREFIX = `${CATALOG_ROOT}services/`;
 export const NODES_PREFIX = `${CATALOG_ROOT}nodes/`;
 export const CHECKERS_PREFIX = `${CATALOG_ROOT}checkers/`;
+export const IMPORTS_PREFIX = `${CATALOG_ROOT}imports/`;
 
 /** Where a cluster keeps its listings. */
 export interface CatalogLayout {
@@ -69,7 +70,7 @@ export function checkerKey(checker: string): string {
 
 /** Has no lease: it marks the data center as known even after its copies have expired. */
 export function importKey(datacenter: string): string {
-  return `${CATALOG_ROOT}imports/${datacenter}`;
+  return IMPORTS_PREFIX + datacenter;
 }
 
 /** Shares the lease of the copies, and is written once they are complete. */

@@ -12,10 +12,10 @@ type Host = Pick<ExtensionHost, "clock" | "openCall" | "ready" | "stopping" | "t
 
 /**
  * Returns a client that acts as `caller`: an identity that needs no authentication, or credentials
- * that the member verifies. Omit it if `host.openCall` sets the caller itself. Calls wait until the
- * member is ready. The client is closed when shutdown starts; close it yourself if you stop using it earlier.
+ * that the member verifies. Calls wait until the member is ready. The client is closed when
+ * shutdown starts; close it yourself if you stop using it earlier.
  */
-export function localClient(host: Host, caller?: Identity | Credentials): Etcd {
+export function localClient(host: Host, caller: Identity | Credentials): Etcd {
   const hasCredentials = typeof caller === "object" && "kind" in caller;
   return hasCredentials
     ? createClient(host, {}, caller)

@@ -3,7 +3,7 @@
 import { HEALTH_STATES, type InstanceName, isCatalogError, parseDefinition } from "@kvorum/catalog";
 import { ClientError } from "@kvorum/client";
 import { CatalogWriter } from "@kvorum/library/catalog";
-import { localClient } from "../../local-client/local-client.ts";
+import { clientOfCaller } from "../../local-client/local-client.ts";
 import type { Calls } from "../../plain-api/data/calls.ts";
 import { accessOf, linearize } from "../../plain-api/data/read-view.ts";
 import { parseJsonBody } from "../../plain-api/http/json-body.ts";
@@ -47,9 +47,7 @@ export function writeRoutes(prefix: string): Route[] {
     // The client library would retry an invalid token, and wait for a leader.
     await accessOf(calls);
     await linearize(calls);
-    const { clock, timers, ready, replica } = calls.host;
-    const openCall = (path: string) => calls.open(path);
-    const etcd = localClient({ clock, timers, ready, openCall, stopping: calls.signal });
+    const etcd = clientOfCaller(calls.host, calls.caller);
     try {
       await work(new CatalogWriter(etcd, prefix));
     } catch (error) {
@@ -57,7 +55,7 @@ export function writeRoutes(prefix: string): Route[] {
     } finally {
       etcd.close();
     }
-    return jsonReply(200, { revision: replica.revision });
+    return jsonReply(200, { revision: calls.host.replica.revision });
   }
 
   return [

@@ -1,0 +1,64 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { formatAddress } from "./address.ts";
+import { decodeDefinition, listingOf, parseDefinition } from "./definition.ts";
+import { decodeListing, encodeListing } from "./listing.ts";
+
+test("listings of other frameworks are read", () => {
+  const cases = [
+    ['{"address":"10.0.0.7:80","metadata":{"zone":"a","count":1}}', "10.0.0.7:80", { zone: "a" }],
+    ['{"Op":0,"Addr":"[fd00::7]:80","Metadata":null}', "[fd00::7]:80", {}],
+    ['{"host":"fd00::7","port":80,"ttl":60}', "[fd00::7]:80", {}],
+    ['{"host":"db.example.com"}', "db.example.com", {}],
+    ["10.0.0.7:80", "10.0.0.7:80", {}],
+    ['{"id":"1","endpoints":["grpc://10.0.0.7:9000?isSecure=false"]}', "10.0.0.7:9000", {}],
+    [
+      '{"endpoints":[],"nodes":[{"address":"10.0.0.7:80","metadata":{"a":"b"}}]}',
+      "10.0.0.7:80",
+      { a: "b" },
+    ],
+  ] as const;
+  for (const [text, address, metadata] of cases) {
+    const listing = decodeListing(text);
+    assert.deepEqual([formatAddress(listing), listing.metadata], [address, metadata]);
+  }
+  for (const text of ["", "{", "{}", "[]", '{"address":7}', "moved to zone b", "a:99999"])
+    assert.throws(() => decodeListing(text), Error, text);
+});
+
+test("a definition and its listing survive encoding", () => {
+  const checks = [
+    { type: "http", url: "/health" },
+    { type: "tcp" },
+    { type: "tcp", address: "b:2" },
+  ];
+  const metadata = JSON.parse('{"__proto__":"x"}');
+  const definition = parseDefinition({ address: "[fd00::7]:80", tags: ["v2"], metadata, checks });
+  assert.deepEqual(decodeDefinition(JSON.stringify({ ...definition, newField: 1 })), definition);
+  assert.deepEqual(
+    definition.checks.map(({ id }) => id),
+    ["http", "tcp", "tcp-2"],
+  );
+  assert.match(JSON.stringify(definition), /"url":"http:\/\/\[fd00::7\]:80\/health"/);
+  assert.deepEqual(decodeListing(encodeListing(listingOf(definition))), listingOf(definition));
+});
+
+test("invalid checks are rejected with the path of the field", () => {
+  const http = { type: "http", url: "/" };
+  const cases = [
+    [[{ type: "icmp" }], /checks\[0\].type must be one of/],
+    [[{ type: "command" }], /only by kvorum agent/],
+    [[{ type: "ttl" }], /checks\[0\].ttlSeconds is required/],
+    [[{ type: "tcp", intervalMs: 5 }], /intervalMs must be an integer from 1000/],
+    [[{ type: "tcp", address: "a" }], /needs a port/],
+    [[{ ...http, method: "POST" }], /must be one of GET, HEAD/],
+    [[{ ...http, url: "file:///a" }], /must be an http or https URL/],
+    [[{ ...http, url: "http://user:pw@a/" }], /must not contain credentials/],
+    [[{ ...http, headers: { "Content-Length": "5" } }], /cannot set "Content-Length"/],
+    [[{ ...http, headers: { A: "b\r\nC: d" } }], /must be printable ASCII/],
+    [[http, { type: "tcp", id: "http" }], /checks\[1\].id "http" is used by another check/],
+    [new Array(9).fill(http), /at most 8 items/],
+  ] as const;
+  for (const [checks, message] of cases)
+    assert.throws(() => parseDefinition({ address: "a:1", checks }), message);
+});

@@ -1,0 +1,41 @@
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { test } from "node:test";
+import { definitionKey } from "@kvorum/catalog";
+import { startTestMember } from "../testing/test-member.ts";
+
+const INSTANCES = 5000;
+
+test("5,000 steady checks cause no writes", async (t) => {
+  let connections = 0;
+  const target = createServer((socket) => {
+    connections++;
+    socket.destroy();
+  });
+  await once(target.listen(0, "127.0.0.1"), "listening");
+  const address = `127.0.0.1:${(target.address() as AddressInfo).port}`;
+  const flags = ["--enable-catalog", `--health-check-allow=${address}`, "--log-level=warn"];
+  const { etcd } = await startTestMember(t, { flags });
+  t.after(() => target.close());
+  const until = async (condition: () => Promise<boolean> | boolean): Promise<void> => {
+    while (!(await condition())) await new Promise((resolve) => setTimeout(resolve, 100));
+  };
+  const call = { timeoutMs: null };
+  const value = JSON.stringify({
+    address,
+    checks: [{ type: "tcp", timeoutMs: 60_000 }],
+  });
+  for (let service = 0; service < INSTANCES / 100; service++) {
+    const keys = Array.from({ length: 100 }, (_, id) =>
+      definitionKey({ service: `s${service}`, id: `${id}` }),
+    );
+    await etcd.transaction({ do: keys.map((put) => ({ put, value })) }, call);
+  }
+  await until(async () => (await etcd.count({ prefix: "services/" }, call)) === INSTANCES);
+
+  const logIndex = async () => (await etcd.raw.maintenance.status({}, call)).raftIndex;
+  const before = { index: await logIndex(), connections };
+  await until(() => connections >= before.connections + INSTANCES);
+  assert.equal(await logIndex(), before.index);
+});
