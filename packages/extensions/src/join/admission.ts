@@ -91,9 +91,27 @@ export class Admission {
       return { clusterId: header?.clusterId ?? 0n, members };
     };
     // A voter that an operator has added may be the one that the cluster needs for its quorum.
-    const local = await list(false);
+    const local = await list(false).catch(async (error: unknown) => {
+      if (error instanceof TransientError) await this.#rejectPeerUrls();
+      throw error;
+    });
     const step = nextJoinStep(local.members, this.#joiner);
     return step.action === "start" && !step.member.isLearner ? local : await list(true);
+  }
+
+  /** `--initial-cluster` takes peer URLs, so they are an easy mistake in `--join`. @throws JoinError */
+  async #rejectPeerUrls(): Promise<void> {
+    const { flags, peers } = this.#host;
+    const views = await Promise.all(
+      flags.join.map(({ text }) =>
+        peers.members([text], { timeoutMs: DIAL_TIMEOUT_MS }).catch(() => null),
+      ),
+    );
+    const view = views.find((candidate) => candidate !== null);
+    if (view === undefined) return;
+    const url = flags.join[views.indexOf(view)]!.text;
+    const clientUrls = view.members.flatMap(({ clientURLs }) => clientURLs);
+    throw new JoinError(`${url} is a peer URL, but --join takes client URLs: ${clientUrls.join()}`);
   }
 
   async #remove(

@@ -15,7 +15,7 @@ import {
   renewingConnector,
 } from "@kvorum/client";
 import { defaultCas, watchTlsFiles } from "@kvorum/net";
-import { GrpcStatus, type Init } from "@kvorum/proto";
+import type { Init } from "@kvorum/proto";
 import type { ExtensionSettings } from "@kvorum/server/extension";
 import type { Flags } from "./flags.ts";
 import { JoinError, TransientError } from "./join-error.ts";
@@ -133,7 +133,6 @@ function transientReason(error: unknown): string {
   if (!(error instanceof ClientError)) throw error;
   const advice = PERMANENT.get(error.code);
   if (advice !== undefined) throw new JoinError(`${error.description}; ${advice}`);
-  if (error.status === GrpcStatus.Unimplemented) return `${error.description} (not a client URL?)`;
   return error.description;
 }
 

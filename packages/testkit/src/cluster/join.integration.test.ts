@@ -165,11 +165,13 @@ test("a standing learner joins over TLS, and the next joiner waits for --max-lea
   });
 });
 
-test("a port conflict adds no learner, and an empty WAL does not bootstrap a cluster", async () => {
+test("a peer URL or a port conflict adds no learner, and an empty WAL does not bootstrap a cluster", async () => {
   await withCluster({ programs: clusterPrograms(["kvorum"]) }, async (cluster) => {
     const first = cluster.members[0]!;
     const joiner = await prepareJoiner(cluster, [first.clientUrl]);
     const { flags } = joiner;
+    joiner.flags = [...flags, `--join=${first.peerUrl}`];
+    assert.match(await failure(joiner), /is a peer URL, but --join takes client URLs/);
     joiner.flags = [...flags, `--listen-client-urls=${first.clientUrl}`];
     assert.match(await failure(joiner), /cannot listen on .*EADDRINUSE/);
     assert.deepEqual(await roles(cluster, first), ["m1"]);

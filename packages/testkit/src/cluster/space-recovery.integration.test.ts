@@ -116,10 +116,14 @@ test("a restart with --auto-space-recovery clears NOSPACE while auth is enabled"
     await invoke(member, "Auth/UserGrantRole", { user: "root", role: "root" });
     await invoke(member, "Auth/AuthEnable", {});
     await member.stop();
-    member.flags = [QUOTA, ...RECOVERY];
+    member.flags = [QUOTA, ...RECOVERY, "--audit-log-path=-"];
     member.launch();
     await waitFor("the disarm", async () => /finished".*"disarm"/.test(member.output));
     assert.equal(defragmentations(member).length, 1);
+    for (const method of ["Compact", "Defragment", "Alarm"]) {
+      const record = new RegExp(`"user":"system".*"method":"[^"]*${method}"`);
+      await waitFor(`the audit record of ${method}`, async () => record.test(member.output));
+    }
     assert.ok(await isHealthy(member.place.clientPort, HANG_LIMIT_MS));
   });
 });
