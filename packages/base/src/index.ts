@@ -30,6 +30,7 @@ export type { Clock, Random, TimerHandle, Timers } from "./ports.ts";
 export { KVORUM_COMMIT, KVORUM_VERSION } from "./release.ts";
 export { BUDGET_MS, type EventLoop, type Priority, Scheduler, type Task } from "./scheduler.ts";
 export { SeededRandom } from "./seeded-random.ts";
+export { SequenceMap } from "./sequence-map.ts";
 export { formatSize } from "./size-text.ts";
 export { decodeTextFile, LineReader } from "./text-file.ts";
 export { setSuspendAwareTimeout, unboundedTimers } from "./timers.ts";

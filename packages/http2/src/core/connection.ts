@@ -337,7 +337,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
 
   /** Removes the stream from the table and releases its resources on this connection. */
   closeStream(stream: Http2Stream): void {
-    if (!this.streams.open.delete(stream.id)) return;
+    if (this.streams.open.take(stream.id) === undefined) return;
     stream.isGone = true;
     this.sending.forget(stream);
     this.#memory.returnHead(stream);

@@ -36,7 +36,7 @@ export class PeerSettings {
   readonly #isServer: boolean;
   readonly #writer: FrameWriter;
   readonly #sending: SendFlow;
-  readonly #streams: ReadonlyMap<number, Http2Stream>;
+  readonly #streams: Iterable<Http2Stream>;
 
   /**
    * `isServer` is the local role. `streams` are the open streams, whose windows depend on the
@@ -46,7 +46,7 @@ export class PeerSettings {
     isServer: boolean;
     writer: FrameWriter;
     sending: SendFlow;
-    streams: ReadonlyMap<number, Http2Stream>;
+    streams: Iterable<Http2Stream>;
   }) {
     this.#isServer = options.isServer;
     this.#writer = options.writer;
@@ -79,7 +79,7 @@ export class PeerSettings {
           const reason = `SETTINGS_INITIAL_WINDOW_SIZE = ${value}`;
           return { code: ErrorCode.FLOW_CONTROL_ERROR, reason };
         }
-        if (!this.#sending.setInitialWindow(value, this.#streams.values())) {
+        if (!this.#sending.setInitialWindow(value, this.#streams)) {
           const reason = "SETTINGS push a window over 2^31-1";
           return { code: ErrorCode.FLOW_CONTROL_ERROR, reason };
         }

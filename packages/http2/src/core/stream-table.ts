@@ -4,12 +4,13 @@
  * number of them is tracked; a client also tolerates late frames for any older stream.
  */
 
+import { SequenceMap } from "@kvorum/base";
 import type { Http2Stream } from "./stream.ts";
 
 const MAX_LINGERING = 1_000;
 
 export class StreamTable {
-  readonly open = new Map<number, Http2Stream>();
+  readonly open: SequenceMap<Http2Stream> = new SequenceMap();
   /** Streams opened over the connection's lifetime, including rejected ones. */
   openedCount = 0;
   /**
@@ -64,7 +65,7 @@ export class StreamTable {
 
   /** Clears the table on connection close. Returns the streams that were open. */
   clear(): Http2Stream[] {
-    const open = [...this.open.values()];
+    const open = this.open.values();
     this.open.clear();
     this.#lingering.clear();
     return open;

@@ -231,7 +231,7 @@ export class ClientConnection implements ConnectionRole, CallClient {
       this.#goawayText = `connection closed by the server with code ${code}: ${debug}`;
     }
     for (const call of [...this.#waiting]) call.failUnsent("the server is going away");
-    for (const stream of [...http.streams.open.values()]) {
+    for (const stream of http.streams.open.values()) {
       if (stream.id <= lastStreamId) continue;
       // The server has not processed these streams and never will.
       stream.remoteClosed = true;

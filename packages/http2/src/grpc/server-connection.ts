@@ -314,10 +314,12 @@ export class ServerConnection implements ConnectionRole, CallServer {
     const { limits, nowTick, streams } = this.http;
     if (this.handlers.running < limits.maxRunningHandlers) return;
     const sinceTick = nowTick - ticksOf(limits.runningHandlerMs);
-    const long = [...streams.open.values()].filter(
-      (stream) =>
-        stream instanceof ServerCall && stream.holdsSlot && stream.receivedTick <= sinceTick,
-    );
+    const long = streams.open
+      .values()
+      .filter(
+        (stream) =>
+          stream instanceof ServerCall && stream.holdsSlot && stream.receivedTick <= sinceTick,
+      );
     for (const call of long) (call as ServerCall).releaseSlot();
   }
 

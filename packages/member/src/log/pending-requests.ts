@@ -6,11 +6,12 @@
  * with another member's prefix are ignored.
  */
 
-import { assert } from "@kvorum/base";
+import { assert, SequenceMap } from "@kvorum/base";
 import { RequestError } from "@kvorum/proto";
 import type { Waiter } from "../common/interfaces.ts";
 
 interface Pending {
+  readonly idLow: number;
   readonly waiter: Waiter;
   readonly proposedMs: number;
 }
@@ -19,7 +20,7 @@ const LOW_BITS = 0xffff_ffff_ffffn;
 
 export class PendingRequests {
   readonly #prefix: number;
-  readonly #pending = new Map<number, Pending>();
+  readonly #pending = new SequenceMap<Pending>();
   /** Proposals that were forwarded to a leader that has exited. */
   #orphanedIds: readonly number[] = [];
 
@@ -33,7 +34,7 @@ export class PendingRequests {
 
   add(idLow: number, waiter: Waiter, nowMs: number): void {
     const { size } = this.#pending;
-    this.#pending.set(idLow, { waiter, proposedMs: nowMs });
+    this.#pending.set(idLow, { idLow, waiter, proposedMs: nowMs });
     assert(this.#pending.size > size, "a request ID is already pending");
   }
 
@@ -41,11 +42,7 @@ export class PendingRequests {
   take(requestId: bigint): Waiter | null {
     if (this.#pending.size === 0) return null;
     if (Number(requestId >> 48n) !== this.#prefix) return null;
-    const idLow = Number(requestId & LOW_BITS);
-    const pending = this.#pending.get(idLow);
-    if (pending === undefined) return null;
-    this.#pending.delete(idLow);
-    return pending.waiter;
+    return this.withdraw(Number(requestId & LOW_BITS));
   }
 
   /** Whether a caller is still waiting for the outcome. */
@@ -56,10 +53,7 @@ export class PendingRequests {
 
   /** Removes a proposal that raft rejected and returns its waiter. */
   withdraw(idLow: number): Waiter | null {
-    const pending = this.#pending.get(idLow);
-    if (pending === undefined) return null;
-    this.#pending.delete(idLow);
-    return pending.waiter;
+    return this.#pending.take(idLow)?.waiter ?? null;
   }
 
   /**
@@ -68,10 +62,10 @@ export class PendingRequests {
    */
   expire(beforeMs: number, errorOf: (proposedMs: number) => RequestError): number {
     let expired = 0;
-    // The map is in proposal order, so stop at the first request that has not timed out.
-    for (const [idLow, pending] of this.#pending) {
+    // IDs ascend in proposal order, so stop at the first request that has not timed out.
+    for (let pending = this.#pending.first; pending !== undefined; pending = this.#pending.first) {
       if (pending.proposedMs >= beforeMs) break;
-      this.#pending.delete(idLow);
+      this.#pending.take(pending.idLow);
       pending.waiter.failed(errorOf(pending.proposedMs));
       expired++;
     }
@@ -81,7 +75,10 @@ export class PendingRequests {
   /** Records that the leader has exited while all proposals but `queuedIds` were in flight. */
   markOrphaned(queuedIds: readonly number[]): void {
     const queued = new Set(queuedIds);
-    this.#orphanedIds = [...this.#pending.keys()].filter((id) => !queued.has(id));
+    this.#orphanedIds = this.#pending
+      .values()
+      .map(({ idLow }) => idLow)
+      .filter((id) => !queued.has(id));
   }
 
   /**
