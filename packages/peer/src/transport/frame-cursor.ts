@@ -25,7 +25,8 @@ export class FrameCursor {
 
   /** Supplies the next chunk. The previous one must have been fully consumed. */
   feed(chunk: Uint8Array): void {
-    this.#chunk = chunk;
+    // Views of a plain Uint8Array cost much less than views of a Buffer, and each entry needs three.
+    this.#chunk = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
     this.#position = 0;
   }
 

@@ -38,31 +38,35 @@ const service = "/etcdserverpb.KV";
 export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: RunSliced): void {
   const { store, headers } = member;
 
+  /** Records a range that arrived at `sinceMs` and started at `startMs`. Returns its time in the store. */
+  const timeRange = (isSuccess: boolean, sinceMs: number, startMs: number): number => {
+    const endMs = member.nowMs;
+    member.timing.range(isSuccess, endMs - startMs, endMs - sinceMs);
+    return endMs - startMs;
+  };
+  const rangeTimer = (sinceMs: number, startMs: number) => (isSuccess: boolean) =>
+    timeRange(isSuccess, sinceMs, startMs);
+
   const respondToRange = (
     request: etcdserverpb.RangeRequest,
     call: UnaryCall,
     sinceMs: number,
+    startMs = sinceMs,
   ): void => {
-    const startMs = member.nowMs;
-    const ended = (isSuccess: boolean): number => {
-      const endMs = member.nowMs;
-      member.timing.range(isSuccess, endMs - startMs, endMs - sinceMs);
-      return endMs - startMs;
-    };
     try {
       const caller = member.callers.of(call);
       if (caller !== null) store.auth.checkRange(caller, request);
       const response = store.smallRange(request);
       if (response === null) {
         const kept = { ...request, key: request.key.slice(), rangeEnd: request.rangeEnd.slice() };
-        member.reads.serve(kept, largeReadCaller(member, call, call, ended));
+        member.reads.serve(kept, largeReadCaller(member, call, call, rangeTimer(sinceMs, startMs)));
         return;
       }
       call.respondJoined(headers.field(response.revision, member.appliedTerm), response.body);
-      member.timing.rangeHeld(ended(true));
+      member.timing.rangeHeld(timeRange(true, sinceMs, startMs));
     } catch (error) {
       failCall(member, call, error);
-      ended(false);
+      timeRange(false, sinceMs, startMs);
     }
   };
 
@@ -88,7 +92,7 @@ export function registerKv(routes: GrpcRoutes, member: ServedMember, runSliced: 
       // The decoded request holds views that are valid only until this handler returns.
       request = etcdserverpb.decodeRangeRequest(bytes.slice());
       member.afterReadIndex((error) => {
-        if (error === null) respondToRange(request, call, sinceMs);
+        if (error === null) respondToRange(request, call, sinceMs, member.nowMs);
         else failCall(member, call, error);
       });
     } catch (error) {

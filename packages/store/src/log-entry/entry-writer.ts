@@ -4,7 +4,9 @@
  * never re-encoded.
  */
 
+import { EMPTY_BYTES, utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb, varintSize } from "@kvorum/proto";
+import { ByteSlab } from "../mvcc/byte-slab.ts";
 import type { Caller } from "./entry-parser.ts";
 import { HEADER_FIELD } from "./request-fields.ts";
 
@@ -18,8 +20,15 @@ const SHORT_CALLER_MAX = 108;
 /** A tag and a length, five bytes each at most. */
 const PART_OVERHEAD_MAX = 10;
 
+/** Consecutive entries leave the log together, so they can share an allocation. */
+const slab = new ByteSlab();
+let lastName: { readonly text: string; readonly bytes: Uint8Array } = {
+  text: "",
+  bytes: EMPTY_BYTES,
+};
+
 /**
- * Builds the entry data in a new array that shares no memory with `request`. The id is passed in
+ * Builds the entry data in an array that shares no memory with `request`. The id is passed in
  * two parts (see RequestIds). `caller` is null if there is none.
  */
 export function wrapRequest(
@@ -35,17 +44,17 @@ export function wrapRequest(
   }
   const tag = ((field << 3) | 2) >>> 0;
   const fieldSize = varintSize(tag) + varintSize(request.length) + request.length;
-  // allocUnsafeSlow would skip zeroing but costs a call into C++; entries are small.
-  const data = Buffer.allocUnsafe(fieldSize + HEADER_FIELD_SIZE + ID_SIZE_MAX + callerBytes);
+  slab.reserve(fieldSize + HEADER_FIELD_SIZE + ID_SIZE_MAX + callerBytes);
+  const { bytes: data, offset } = slab;
   const named = callerBytes === 0 ? null : caller;
-  let position = 0;
+  let position = offset;
   if (field > HEADER_FIELD) position = writeHeader(data, position, id.prefix, idLow, named);
   position = writeVarint(data, position, tag);
   position = writeVarint(data, position, request.length);
   data.set(request, position);
   position += request.length;
   if (field < HEADER_FIELD) position = writeHeader(data, position, id.prefix, idLow, named);
-  return data.subarray(0, position);
+  return data.subarray(offset, position);
 }
 
 /** Returns the size of header fields 2 and 3, or Infinity if they do not fit the short encoding. */
@@ -85,7 +94,7 @@ function wrapForCaller(
 }
 
 function writeHeader(
-  data: Buffer,
+  data: Uint8Array,
   start: number,
   prefix: number,
   low: number,
@@ -109,7 +118,9 @@ function writeHeader(
     const { username, authRevision } = caller;
     data[position++] = 0x12;
     const nameAt = position++;
-    position += data.write(username, position, "utf8");
+    if (username !== lastName.text) lastName = { text: username, bytes: utf8ToBytes(username) };
+    data.set(lastName.bytes, position);
+    position += lastName.bytes.length;
     data[nameAt] = position - nameAt - 1;
     data[position++] = 0x18;
     position = writeVarint(data, position, authRevision);

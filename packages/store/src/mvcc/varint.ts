@@ -58,6 +58,6 @@ export function copyBytes(
     for (let i = start; i < end; i++) target[position++] = source[i]!;
     return position;
   }
-  target.set(source.subarray(start, end), position);
+  target.set(end - start === source.length ? source : source.subarray(start, end), position);
   return position + end - start;
 }
