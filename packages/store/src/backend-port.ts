@@ -65,6 +65,11 @@ export interface Backend {
    * Equivalent to `get` with the 17- or 18-byte key, with the same view lifetime.
    */
   getRevision(main: number, sub: number): Uint8Array | undefined;
+  /**
+   * Calls `read` with bulk access to the committed put records; those of the open batch are not found.
+   * `read` must not write or keep `copies`. Present if this is faster than `getRevision` for many records.
+   */
+  copyCommitted?<Result>(read: (copies: RecordCopies) => Result): Result;
   /** Equivalent to `put` into bucket `key`. A tombstone's key ends in `t`. May retain `value`. */
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
 
@@ -88,4 +93,14 @@ export interface Backend {
   readonly sizeInUseBytes: number;
   defragment(): void;
   close(): void;
+}
+
+/** Copies stored records and verifies their checksums in bulk. */
+export interface RecordCopies {
+  /** Returns the length of the record, or a negative number if it does not exist. */
+  find(main: number, sub: number): number;
+  /** Copies the record last found to `target[at...]`. Earlier bytes must no longer change. */
+  copyFound(target: Uint8Array, at: number): void;
+  /** Whether all copies since the previous call match their checksums. */
+  areRight(): boolean;
 }

@@ -18,7 +18,7 @@ export {
 export type { Auth } from "./auth/auth.ts";
 export type { PasswordHasher } from "./auth/password-port.ts";
 export { type SimpleTokens, tokenIndex } from "./auth/simple-tokens.ts";
-export type { AppliedMarker, Backend, BucketName } from "./backend-port.ts";
+export type { AppliedMarker, Backend, BucketName, RecordCopies } from "./backend-port.ts";
 export { finishSteps } from "./finish-steps.ts";
 export { byteTextJson } from "./keyspace-v2/byte-text-json.ts";
 export { ACCOUNTS_ROOT, Keyspace, USER_ROOT } from "./keyspace-v2/keyspace.ts";
@@ -55,7 +55,6 @@ export {
   copyRecords,
   measureRecords,
   type RecordBatch,
-  type RecordCopies,
 } from "./kv/record-batch.ts";
 export {
   checkDeleteRange,

@@ -80,6 +80,11 @@ export interface Backend {
   scan(bucket: BucketName, range: ScanRange, visit: Visit): void;
   /** The put or tombstone record of bucket `key` at the revision. */
   getRevision(main: number, sub: number): Uint8Array | undefined;
+  /**
+   * Calls `read` with bulk access to the committed put records; those of the open batch are not found.
+   * `read` must not write or keep `copies`. Present if this is faster than `getRevision` for many records.
+   */
+  copyCommitted?<Result>(read: (copies: RecordCopies) => Result): Result;
   /** Puts a record into the `key` bucket. Retains `value`. */
   putRevision(main: number, sub: number, tombstone: boolean, value: Uint8Array): void;
   /** Written into the same transaction as everything put so far. */

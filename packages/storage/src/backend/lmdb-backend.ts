@@ -21,6 +21,7 @@ import type {
   BackendView,
   BuiltStore,
   LentFile,
+  RecordCopies,
   RevisionsView,
   ScanRange,
   StoreCopy,
@@ -32,6 +33,7 @@ import {
   REVISION_KEY_BYTES,
   TOMBSTONE_KEY_BYTES,
 } from "./buckets.ts";
+import { CommittedRevisions } from "./committed-revisions.ts";
 import { openFailure } from "./engine-failure.ts";
 import { LmdbCommits, type LmdbCommitsOptions } from "./lmdb-commits.ts";
 import { LmdbEngine } from "./lmdb-engine.ts";
@@ -166,6 +168,21 @@ export class LmdbBackend implements Backend {
       return records.get("key", tombstoneKey, null);
     } catch (error) {
       throw this.#lifetime.readFailure(error);
+    }
+  }
+
+  copyCommitted<Result>(read: (copies: RecordCopies) => Result): Result {
+    this.#lifetime.assertUsable();
+    const { engine } = this.#store.records;
+    const values = { get: (key: Uint8Array) => engine.get("key", key, null), close: () => {} };
+    let revisions: CommittedRevisions | null = null;
+    try {
+      revisions = new CommittedRevisions(this.path, values, engine.revisionPages());
+      return read(revisions);
+    } catch (error) {
+      throw this.#lifetime.readFailure(error);
+    } finally {
+      revisions?.close();
     }
   }
 

@@ -22,7 +22,7 @@ import type { Batch } from "./batch.ts";
 import { type BucketName, bucketNames, putRevisionKey, TOMBSTONE_KEY_BYTES } from "./buckets.ts";
 import { RevisionCursor, type ScannedPair } from "./lmdb-cursor.ts";
 import { REVISIONS_TREE_NAME } from "./lmdb-format.ts";
-import { PagesFile } from "./lmdb-pages.ts";
+import { LmdbPages, PagesFile } from "./lmdb-pages.ts";
 import type { RevisionRecords } from "./revision-records.ts";
 import { engineKey } from "./stored-value.ts";
 
@@ -141,9 +141,7 @@ export class LmdbEngine {
     transaction: ReadTransaction | null,
   ): Iterator<ScannedPair, unknown, undefined> {
     if (bucket === "key") {
-      // This read begins the shared transaction if necessary, which pins the tree's pages.
-      const tree = getView(this.#root, REVISIONS_TREE_NAME, transaction)!;
-      return new RevisionCursor(this.#pages, { pageBytes: this.#pageBytes, tree, range });
+      return new RevisionCursor(this.#pages, { ...this.#revisionsTree(transaction), range });
     }
     const iterable = this.#buckets[bucket].getRange({
       start: range.start.length > 0 ? range.start : FIRST_KEY,
@@ -151,6 +149,17 @@ export class LmdbEngine {
       ...(transaction === null ? {} : { transaction }),
     });
     return iterable[Symbol.iterator]();
+  }
+
+  /** The pages of the `key` bucket. Valid until the caller yields to the event loop or renews reads. */
+  revisionPages(): LmdbPages {
+    return new LmdbPages(this.#pages, this.#revisionsTree(null));
+  }
+
+  /** Begins the shared read transaction if necessary, which pins the tree's pages. */
+  #revisionsTree(transaction: ReadTransaction | null): { pageBytes: number; tree: Uint8Array } {
+    const tree = getView(this.#root, REVISIONS_TREE_NAME, transaction)!;
+    return { pageBytes: this.#pageBytes, tree };
   }
 
   /**

@@ -4,6 +4,7 @@
  */
 
 import { EMPTY_BYTES } from "@kvorum/base";
+import type { RecordCopies } from "../backend-port.ts";
 import type { KeyIndex } from "../mvcc/key-index.ts";
 import { type MvccStore, type RecordSource, requireRecord } from "../mvcc/mvcc-store.ts";
 import { RecordFields, RecordReader } from "../mvcc/record.ts";
@@ -24,6 +25,8 @@ export class FoundRevision {
   sub = 0;
   /** Where records are read: the backend, or a view of it after the store was replaced. */
   source: RecordSource;
+  /** If set, `write` copies records through it, and the caller must verify the copies afterwards. */
+  copies: RecordCopies | null = null;
   readonly mvcc: MvccStore;
   /** Charged for every record that is read or written. */
   readonly budget: SliceBudget;
@@ -80,7 +83,12 @@ export class FoundRevision {
   write(isKeysOnly: boolean, keepsLease: boolean): void {
     const { writer } = this.mvcc;
     if (!isKeysOnly) {
-      writer.field(KVS, this.#record());
+      const length = this.copies?.find(this.main, this.sub) ?? -1;
+      if (length < 0) writer.field(KVS, this.#record());
+      else {
+        writer.copiedField(KVS, length, this.copies!);
+        this.#charge(length);
+      }
       return;
     }
     if (this.#isNewest) this.#fillFromIndex();
@@ -130,8 +138,12 @@ export class FoundRevision {
 
   #record(): Uint8Array {
     const record = requireRecord(this.source, this.main, this.sub);
-    this.budget.records--;
-    this.budget.bytes -= record.length;
+    this.#charge(record.length);
     return record;
+  }
+
+  #charge(recordBytes: number): void {
+    this.budget.records--;
+    this.budget.bytes -= recordBytes;
   }
 }

@@ -23,6 +23,8 @@ const COUNT = 0x20;
 
 /** The length of a response is estimated from this many records. */
 const SAMPLE_RECORDS = 32;
+/** Starting at this many records, copying them in bulk outweighs its setup cost. */
+const BULK_RECORDS = 24;
 
 export class RangeScan {
   readonly plan: RangePlan;
@@ -84,6 +86,28 @@ export class RangeScan {
    * Returns the next row.
    */
   write(start: number): number {
+    const { found } = this;
+    const { backend, writer } = found.mvcc;
+    const isBulk = !this.plan.isKeysOnly && this.finalRows - start >= BULK_RECORDS;
+    if (isBulk && found.source === backend && backend.copyCommitted !== undefined) {
+      const { position } = writer;
+      const next = backend.copyCommitted((copies) => {
+        found.copies = copies;
+        try {
+          const row = this.#writeRows(start);
+          return copies.areRight() ? row : null;
+        } finally {
+          found.copies = null;
+        }
+      });
+      if (next !== null) return next;
+      // Reading the records one by one reports which of them is corrupt.
+      writer.reset(position);
+    }
+    return this.#writeRows(start);
+  }
+
+  #writeRows(start: number): number {
     const { budget, mvcc } = this.found;
     const { writer } = mvcc;
     const end = this.finalRows;

@@ -5,6 +5,7 @@
  */
 
 import { int64Size } from "@kvorum/proto";
+import type { RecordCopies } from "../backend-port.ts";
 import { writeCounter } from "../mvcc/varint.ts";
 import { KVS } from "./found-revision.ts";
 
@@ -16,16 +17,6 @@ export interface RecordBatch {
   readonly subs: Int32Array;
   /** Records that the reader cannot see, encoded as `kvs` elements. */
   readonly inline: readonly Uint8Array[];
-}
-
-/** Copies stored records and verifies their checksums in bulk. */
-export interface RecordCopies {
-  /** Returns the length of the record, or a negative number if it does not exist. */
-  find(main: number, sub: number): number;
-  /** Copies the record last found to `target[at...]`. Earlier bytes must no longer change. */
-  copyFound(target: Uint8Array, at: number): void;
-  /** Whether all copies since the previous call match their checksums. */
-  areRight(): boolean;
 }
 
 /**

@@ -5,6 +5,7 @@
 
 import { EMPTY_BYTES } from "@kvorum/base";
 import { int64Size } from "@kvorum/proto";
+import type { RecordCopies } from "../backend-port.ts";
 import type { ByteSlab } from "./byte-slab.ts";
 import { RESPONSE_COPY_BYTES } from "./limits.ts";
 import { type RecordFields, recordSize, writeRecordAt } from "./record.ts";
@@ -34,6 +35,15 @@ export class ResponseWriter {
     bytes[this.#position++] = tag;
     const position = writeCounter(bytes, this.#position, length);
     this.#position = copyBytes(bytes, position, content, 0, length);
+  }
+
+  /** Like `field`, for the record of `length` bytes that `copies` has just found. */
+  copiedField(tag: number, length: number, copies: RecordCopies): void {
+    this.reserve(length + 6);
+    this.#bytes[this.#position++] = tag;
+    const position = writeCounter(this.#bytes, this.#position, length);
+    copies.copyFound(this.#bytes, position);
+    this.#position = position + length;
   }
 
   /** Writes bytes that are already encoded. */
@@ -78,9 +88,9 @@ export class ResponseWriter {
     return body;
   }
 
-  /** Discards the written bytes after a failure. */
-  reset(): void {
-    this.#position = 0;
+  /** Discards the bytes from `position` on after a failure. */
+  reset(position = 0): void {
+    this.#position = position;
   }
 
   /**
