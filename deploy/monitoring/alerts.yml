@@ -122,7 +122,6 @@ groups:
           severity: warning
         annotations:
           summary: "The audit policy of {{ $labels.instance }} is invalid, and would prevent a restart."
-<<<<<<< Updated upstream
   - name: kvorum-space
     rules:
       - alert: KvorumSpaceRecoveryBlocked
@@ -152,7 +151,6 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} recovered from NOSPACE, but writes failed until it did. Run kvorum usage."
-=======
   - name: kvorum-catalog
     rules:
       - alert: KvorumServiceDown
@@ -188,4 +186,3 @@ groups:
           severity: warning
         annotations:
           summary: "An imported data center of {{ $labels.job }} is unavailable for failover. Check kvorum agent."
->>>>>>> Stashed changes
