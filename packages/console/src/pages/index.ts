@@ -20,10 +20,13 @@ export interface PageDefinition {
 // biome-ignore format: one line per page
 export const pages: readonly PageDefinition[] = [
   // Cluster
+  { id: "overview", title: "Overview", group: "Cluster", icon: icons.Gauge, load: () => import("./overview/page.tsx") },
+  { id: "access", title: "Access", group: "Cluster", icon: icons.ShieldCheck, load: () => import("./access/page.tsx") },
 
   // Data
   { id: "keys", title: "Keys", group: "Data", icon: icons.FolderTree, load: () => import("./keys/page.tsx") },
   { id: "changes", title: "Changes", group: "Data", icon: icons.Radio, load: () => import("./changes/page.tsx") },
+  { id: "leases", title: "Leases and locks", group: "Data", icon: icons.Timer, load: () => import("./leases/page.tsx") },
 
   // Operations
   { id: "maintenance", title: "Maintenance", group: "Operations", icon: icons.Wrench, load: () => import("./maintenance/page.tsx") },

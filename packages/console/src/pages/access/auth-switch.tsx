@@ -1,0 +1,66 @@
+/** The dialogs that turn authentication on and off. */
+
+import { useRef, useState } from "preact/hooks";
+import { rpc } from "../../api/client.ts";
+import { refreshSession, signIn } from "../../api/session.ts";
+import { confirmAction, FormDialog, openDialog } from "../../ui/dialog.tsx";
+import { Notice } from "../../ui/states.tsx";
+import { toast } from "../../ui/toast.tsx";
+import type { DirectoryView } from "./directory.ts";
+import { ROOT } from "./permissions.ts";
+import { useNewPassword } from "./user-dialogs.tsx";
+
+export function enableAuth(view: DirectoryView): void {
+  openDialog((close) => <EnableDialog view={view} onClose={close} />);
+}
+
+/** It always sets the password of root, because a forgotten one would lock everyone out. */
+function EnableDialog({ view, onClose }: { view: DirectoryView; onClose(): void }) {
+  const { password, isValid, fields } = useNewPassword("Password of root");
+  const [hadRoot] = useState(view.users.some(({ name }) => name === ROOT));
+  const hasRoot = useRef(hadRoot);
+  const action = async () => {
+    await rpc(hasRoot.current ? "auth/user/changepw" : "auth/user/add", { name: ROOT, password });
+    hasRoot.current = true;
+    await rpc("auth/user/grant", { user: ROOT, role: ROOT });
+    await rpc("auth/enable");
+    await signIn(ROOT, password);
+    toast("Enabled authentication");
+    view.reload();
+  };
+  return (
+    <FormDialog
+      title="Enable authentication"
+      submitLabel="Enable authentication"
+      canSubmit={isValid}
+      action={action}
+      onClose={onClose}
+    >
+      <Notice tone="warning">
+        Clients without credentials lose their access immediately. Create their users and roles
+        first.
+      </Notice>
+      <p>
+        {hadRoot ? "This sets the password of the user " : "This creates the user "}
+        <code>root</code> and signs you in.
+      </p>
+      {fields}
+    </FormDialog>
+  );
+}
+
+export function disableAuth(view: DirectoryView): void {
+  confirmAction({
+    title: "Disable authentication",
+    confirmLabel: "Disable authentication",
+    isDanger: true,
+    typeToConfirm: "disable",
+    body: "Every client that can connect gets full access to all keys and to the cluster. Users and roles are kept.",
+    async action() {
+      await rpc("auth/disable");
+      toast("Disabled authentication");
+      await refreshSession();
+      view.reload();
+    },
+  });
+}

@@ -1,0 +1,98 @@
+/** Reads all users and roles. */
+
+import { rpc } from "../../api/client.ts";
+import { isProblem } from "../../api/problem.ts";
+import type { Permission } from "../../api/types.ts";
+import { fromBase64 } from "../../text/bytes.ts";
+import { ALL_KEYS, ROOT, spanOfRange } from "./permissions.ts";
+
+/** A permission in the gateway's JSON, which omits default values. */
+interface StoredPermission {
+  readonly permType?: "READ" | "WRITE" | "READWRITE";
+  readonly key?: string;
+  readonly range_end?: string;
+}
+
+export interface Grant extends Permission {
+  readonly role: string;
+  /** Identifies the permission when it is revoked. Null for the access that the root role implies. */
+  readonly stored: StoredPermission | null;
+}
+
+/** A user or a role. */
+export interface Subject {
+  readonly name: string;
+  readonly grants: readonly Grant[];
+}
+
+export interface User extends Subject {
+  readonly roles: readonly string[];
+}
+
+export interface Directory {
+  readonly users: readonly User[];
+  readonly roles: readonly Subject[];
+}
+
+export interface DirectoryView extends Directory {
+  /** Call this after a change. */
+  reload(): void;
+}
+
+/** The root role works even if it was never created. */
+const ROOT_ROLE: Subject = {
+  name: ROOT,
+  grants: [{ ...ALL_KEYS, read: true, write: true, role: ROOT, stored: null }],
+};
+
+export async function readDirectory(signal: AbortSignal): Promise<Directory> {
+  const [{ users: userNames = [] }, { roles: roleNames = [] }] = await Promise.all([
+    rpc<{ users?: string[] }>("auth/user/list", {}, signal),
+    rpc<{ roles?: string[] }>("auth/role/list", {}, signal),
+  ]);
+  const added = await readEach(
+    roleNames.filter((name) => name !== ROOT),
+    async (role) => {
+      const { perm = [] } = await rpc<{ perm?: StoredPermission[] }>(
+        "auth/role/get",
+        { role },
+        signal,
+      );
+      return { name: role, grants: perm.map((stored) => grantOf(role, stored)) };
+    },
+  );
+  const roles = [ROOT_ROLE, ...added];
+  const users = await readEach(userNames, async (name) => {
+    const { roles: held = [] } = await rpc<{ roles?: string[] }>("auth/user/get", { name }, signal);
+    const grants = roles.filter((role) => held.includes(role.name)).flatMap((role) => role.grants);
+    return { name, roles: held, grants };
+  });
+  return { users, roles };
+}
+
+/** Browsers fail requests if thousands are pending. */
+const BATCH_NAMES = 50;
+
+/** Skips the names that have been deleted since they were listed. */
+async function readEach<Item>(
+  names: readonly string[],
+  read: (name: string) => Promise<Item>,
+): Promise<Item[]> {
+  const readOrSkip = (name: string) =>
+    read(name).then(
+      (item) => [item],
+      (error: unknown) =>
+        isProblem(error, "UserNotFound", "RoleNotFound") ? [] : Promise.reject(error),
+    );
+  const items: Item[] = [];
+  for (let at = 0; at < names.length; at += BATCH_NAMES) {
+    items.push(...(await Promise.all(names.slice(at, at + BATCH_NAMES).map(readOrSkip))).flat());
+  }
+  return items;
+}
+
+function grantOf(role: string, stored: StoredPermission): Grant {
+  const { permType = "READ", key = "", range_end: rangeEnd = "" } = stored;
+  const span = spanOfRange(fromBase64(key), fromBase64(rangeEnd));
+  return { ...span, read: permType !== "WRITE", write: permType !== "READ", role, stored };
+}

@@ -1,0 +1,200 @@
+/** The dialogs that change roles and their permissions. */
+
+import { useState } from "preact/hooks";
+import { rpc } from "../../api/client.ts";
+import { compareKeys, prefixEnd, toBase64 } from "../../text/bytes.ts";
+import { confirmAction, FormDialog, openDialog } from "../../ui/dialog.tsx";
+import { SelectField, TextField } from "../../ui/fields.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { toast } from "../../ui/toast.tsx";
+import type { DirectoryView, Grant, Subject } from "./directory.ts";
+import { PermissionList } from "./labels.tsx";
+
+interface DialogProps {
+  view: DirectoryView;
+  onClose(): void;
+}
+
+export const holdersOf = ({ users }: DirectoryView, role: string): string[] =>
+  users.filter(({ roles }) => roles.includes(role)).map(({ name }) => name);
+
+function Affected({ view, role }: { view: DirectoryView; role: string }) {
+  const holders = holdersOf(view, role);
+  if (holders.length === 0) return <p>No user has this role.</p>;
+  return (
+    <p>
+      This immediately affects <SafeText text={holders.join(", ")} maxLength={300} />.
+    </p>
+  );
+}
+
+export function addRole(view: DirectoryView): void {
+  openDialog((close) => <AddRoleDialog view={view} onClose={close} />);
+}
+
+function AddRoleDialog({ view, onClose }: DialogProps) {
+  const [name, setName] = useState("");
+  const isTaken = view.roles.some((role) => role.name === name);
+  const action = async () => {
+    await rpc("auth/role/add", { name });
+    toast(`Added the role ${name}`);
+    view.reload();
+  };
+  return (
+    <FormDialog
+      title="Add a role"
+      submitLabel="Add role"
+      canSubmit={name !== "" && !isTaken}
+      action={action}
+      onClose={onClose}
+    >
+      <TextField
+        label="Name"
+        value={name}
+        onValue={setName}
+        hint="A new role has no permissions."
+        error={isTaken ? "This role already exists." : null}
+        autofocus
+      />
+    </FormDialog>
+  );
+}
+
+export function deleteRole(view: DirectoryView, { name }: Subject): void {
+  confirmAction({
+    title: "Delete role",
+    confirmLabel: "Delete role",
+    isDanger: true,
+    body: (
+      <>
+        <p>
+          The role{" "}
+          <strong>
+            <SafeText text={name} />
+          </strong>{" "}
+          and its permissions are deleted.
+        </p>
+        <Affected view={view} role={name} />
+      </>
+    ),
+    async action() {
+      await rpc("auth/role/delete", { role: name });
+      toast(`Deleted the role ${name}`);
+      view.reload();
+    },
+  });
+}
+
+const SCOPES = [
+  { value: "prefix", title: "Keys with a prefix" },
+  { value: "key", title: "One key" },
+  { value: "range", title: "A range of keys" },
+  { value: "all", title: "All keys" },
+] as const;
+
+const ACCESS = [
+  { value: "READ", title: "Read" },
+  { value: "READWRITE", title: "Read and write" },
+  { value: "WRITE", title: "Write" },
+] as const;
+
+/** As a key, the first key. As a range end, no bound. */
+const ZERO = "\0";
+
+export function addPermission(view: DirectoryView, role: Subject): void {
+  openDialog((close) => <PermissionDialog view={view} role={role} onClose={close} />);
+}
+
+function PermissionDialog({ view, role: { name }, onClose }: DialogProps & { role: Subject }) {
+  const [permType, setPermType] = useState<(typeof ACCESS)[number]["value"]>("READ");
+  const [scope, setScope] = useState<(typeof SCOPES)[number]["value"]>("prefix");
+  const [key, setKey] = useState("");
+  const [end, setEnd] = useState("");
+  const isReversed = scope === "range" && end !== "" && compareKeys(key, end) >= 0;
+  const action = async () => {
+    const rangeEnd = { prefix: prefixEnd(key) ?? ZERO, key: "", range: end || ZERO, all: ZERO }[
+      scope
+    ];
+    const perm = {
+      permType,
+      key: toBase64(scope === "all" ? ZERO : key),
+      range_end: toBase64(rangeEnd),
+    };
+    await rpc("auth/role/grant", { name, perm });
+    toast(`Added a permission to ${name}`);
+    view.reload();
+  };
+  return (
+    <FormDialog
+      title={
+        <>
+          Add a permission to <SafeText text={name} />
+        </>
+      }
+      submitLabel="Add permission"
+      canSubmit={(scope === "all" || key !== "") && !isReversed}
+      action={action}
+      onClose={onClose}
+    >
+      <SelectField
+        label="Access"
+        options={ACCESS}
+        value={permType}
+        onValue={(value) => setPermType(value)}
+        hint="Replaces the role's permission for exactly the same keys."
+      />
+      <SelectField
+        label="Applies to"
+        options={SCOPES}
+        value={scope}
+        onValue={(value) => setScope(value)}
+      />
+      {scope !== "all" && (
+        <TextField
+          label={{ prefix: "Prefix", key: "Key", range: "First key" }[scope]}
+          isMono
+          value={key}
+          onValue={setKey}
+          hint={
+            scope === "prefix" &&
+            "End it with the delimiter: app also matches apple, but app/ does not."
+          }
+        />
+      )}
+      {scope === "range" && (
+        <TextField
+          label="End of the range"
+          isMono
+          value={end}
+          onValue={setEnd}
+          hint="Exclusive. Leave it empty for no end."
+          error={isReversed ? "The end must sort after the first key." : null}
+        />
+      )}
+    </FormDialog>
+  );
+}
+
+export function revokePermission(view: DirectoryView, grant: Grant): void {
+  const { role, stored } = grant;
+  confirmAction({
+    title: (
+      <>
+        Revoke a permission of <SafeText text={role} />
+      </>
+    ),
+    confirmLabel: "Revoke permission",
+    isDanger: true,
+    body: (
+      <>
+        <PermissionList permissions={[grant]} />
+        <Affected view={view} role={role} />
+      </>
+    ),
+    async action() {
+      await rpc("auth/role/revoke", { role, key: stored!.key, range_end: stored!.range_end });
+      toast(`Revoked a permission of ${role}`);
+      view.reload();
+    },
+  });
+}

@@ -1,0 +1,207 @@
+/** The dialogs that change users. */
+
+import { useRef, useState } from "preact/hooks";
+import { rpc } from "../../api/client.ts";
+import { me } from "../../api/session.ts";
+import { visible } from "../../text/visible.ts";
+import { confirmAction, FormDialog, openDialog } from "../../ui/dialog.tsx";
+import { Checkbox, TextField } from "../../ui/fields.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { Notice } from "../../ui/states.tsx";
+import { toast } from "../../ui/toast.tsx";
+import type { DirectoryView, User } from "./directory.ts";
+import { ROOT } from "./permissions.ts";
+
+interface DialogProps {
+  view: DirectoryView;
+  onClose(): void;
+}
+
+/** A new password must be typed twice, because a typo could lock everyone out. */
+export function useNewPassword(label: string) {
+  const [password, setPassword] = useState("");
+  const [repeated, setRepeated] = useState("");
+  const isWrong = !password.startsWith(repeated);
+  const fields = (
+    <>
+      <TextField
+        label={label}
+        type="password"
+        autocomplete="new-password"
+        value={password}
+        onValue={setPassword}
+      />
+      <TextField
+        label="Repeat the password"
+        type="password"
+        autocomplete="new-password"
+        value={repeated}
+        onValue={setRepeated}
+        error={isWrong ? "The passwords differ." : null}
+      />
+    </>
+  );
+  return { password, isValid: password !== "" && password === repeated, fields };
+}
+
+function useRoleChoice({ roles }: DirectoryView, user: User | null) {
+  const [chosen, setChosen] = useState(user?.roles ?? []);
+  /** The roles that the user has, so that a retry continues after a partial failure. */
+  const held = useRef(new Set(user?.roles)).current;
+  const fields = (
+    <fieldset class="stack access-roles">
+      <legend>Roles</legend>
+      {roles.map(({ name }) => (
+        <Checkbox
+          key={name}
+          label={visible(name)}
+          value={chosen.includes(name)}
+          disabled={name === ROOT && user?.name === ROOT && me().authEnabled}
+          onValue={(isOn) =>
+            setChosen(isOn ? [...chosen, name] : chosen.filter((one) => one !== name))
+          }
+        />
+      ))}
+    </fieldset>
+  );
+  const apply = async (name: string): Promise<void> => {
+    for (const role of chosen.filter((one) => !held.has(one))) {
+      await rpc("auth/user/grant", { user: name, role });
+      held.add(role);
+    }
+    // The root role goes last, because the signed-in user needs it for the other changes.
+    const revoked = [...held].filter((one) => !chosen.includes(one));
+    for (const role of revoked.sort((a, b) => Number(a === ROOT) - Number(b === ROOT))) {
+      await rpc("auth/user/revoke", { name, role });
+      held.delete(role);
+    }
+  };
+  return { chosen, fields, apply };
+}
+
+export function addUser(view: DirectoryView): void {
+  openDialog((close) => <AddUserDialog view={view} onClose={close} />);
+}
+
+function AddUserDialog({ view, onClose }: DialogProps) {
+  const [name, setName] = useState("");
+  const [hasNoPassword, setNoPassword] = useState(false);
+  const { password, isValid, fields } = useNewPassword("Password");
+  const roles = useRoleChoice(view, null);
+  const created = useRef<string | null>(null);
+  const isTaken = view.users.some((user) => user.name === name);
+  const action = async () => {
+    const credentials = hasNoPassword ? { options: { no_password: true } } : { password };
+    if (created.current !== name) await rpc("auth/user/add", { name, ...credentials });
+    created.current = name;
+    await roles.apply(name).finally(view.reload);
+    toast(`Added the user ${name}`);
+  };
+  return (
+    <FormDialog
+      title="Add a user"
+      submitLabel="Add user"
+      canSubmit={name !== "" && !isTaken && (hasNoPassword || isValid)}
+      action={action}
+      onClose={onClose}
+    >
+      <TextField
+        label="Name"
+        value={name}
+        onValue={setName}
+        error={isTaken ? "This user already exists." : null}
+        disabled={created.current !== null}
+        autofocus
+      />
+      <Checkbox
+        label="Signs in only with a client certificate"
+        value={hasNoPassword}
+        onValue={setNoPassword}
+      />
+      {!hasNoPassword && fields}
+      {roles.fields}
+    </FormDialog>
+  );
+}
+
+export function editRoles(view: DirectoryView, user: User): void {
+  openDialog((close) => <RolesDialog view={view} user={user} onClose={close} />);
+}
+
+function RolesDialog({ view, user, onClose }: DialogProps & { user: User }) {
+  const { chosen, fields, apply } = useRoleChoice(view, user);
+  const action = async () => {
+    await apply(user.name).finally(view.reload);
+    toast(`Changed the roles of ${user.name}`);
+  };
+  return (
+    <FormDialog
+      title={
+        <>
+          Roles of <SafeText text={user.name} />
+        </>
+      }
+      submitLabel="Save roles"
+      action={action}
+      onClose={onClose}
+    >
+      {fields}
+      {user.name === me().user && !chosen.includes(ROOT) && (
+        <Notice tone="warning">
+          Without the root role, you cannot manage users or undo this change.
+        </Notice>
+      )}
+    </FormDialog>
+  );
+}
+
+export function changePassword(user: User): void {
+  openDialog((close) => <PasswordDialog user={user} onClose={close} />);
+}
+
+function PasswordDialog({ user: { name }, onClose }: { user: User; onClose(): void }) {
+  const { password, isValid, fields } = useNewPassword("New password");
+  const action = async () => {
+    await rpc("auth/user/changepw", { name, password });
+    toast(`Changed the password of ${name}`);
+  };
+  return (
+    <FormDialog
+      title={
+        <>
+          Password of <SafeText text={name} />
+        </>
+      }
+      submitLabel="Change password"
+      canSubmit={isValid}
+      action={action}
+      onClose={onClose}
+    >
+      <p>The user's tokens become invalid, so their clients must sign in with the new password.</p>
+      {fields}
+    </FormDialog>
+  );
+}
+
+export function deleteUser(view: DirectoryView, { name }: User): void {
+  confirmAction({
+    title: "Delete user",
+    confirmLabel: "Delete user",
+    isDanger: true,
+    body: (
+      <p>
+        Clients that sign in as{" "}
+        <strong>
+          <SafeText text={name} />
+        </strong>{" "}
+        lose their access immediately.
+        {name === me().user && " You are signed in as this user."}
+      </p>
+    ),
+    async action() {
+      await rpc("auth/user/delete", { name });
+      toast(`Deleted the user ${name}`);
+      view.reload();
+    },
+  });
+}

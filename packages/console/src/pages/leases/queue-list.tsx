@@ -1,0 +1,182 @@
+/** Locks and elections. Both are a queue of keys, and only the candidates of an election have values. */
+
+import { Lock, SearchX } from "lucide";
+import { call } from "../../api/client.ts";
+import { canWrite } from "../../api/session.ts";
+import { href, route } from "../../navigation/router.ts";
+import { formatBytes, formatCount, formatNumber } from "../../text/format.ts";
+import { Badge } from "../../ui/badge.tsx";
+import { Button } from "../../ui/button.tsx";
+import { confirmAction } from "../../ui/dialog.tsx";
+import { Card } from "../../ui/layout.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState, Loaded } from "../../ui/states.tsx";
+import { Table } from "../../ui/table.tsx";
+import { toast } from "../../ui/toast.tsx";
+import { usePaging } from "./paging.tsx";
+
+interface Participant {
+  readonly key: string;
+  /** Absent if the value is long. `size` is then set. */
+  readonly value?: string;
+  readonly size?: number;
+  readonly lease: string;
+  readonly token: number;
+}
+
+interface Queue {
+  readonly name: string;
+  readonly holder: Participant;
+  /** Possibly only the first waiters. */
+  readonly waiters: readonly Participant[];
+  readonly waiterCount: number;
+}
+
+interface Listing {
+  readonly queues: readonly Queue[];
+  readonly cursor: string | null;
+}
+
+const isElection = ({ holder }: Queue): boolean => holder.value !== "";
+
+export function QueueList() {
+  const { resource, needle, matches, search, pager } = usePaging<Listing>("lock-queues", {});
+  const isShown = ({ name, holder, waiters }: Queue) =>
+    matches([name, ...[holder, ...waiters].flatMap(({ lease, value = "" }) => [lease, value])]);
+  const empty = needle ? (
+    <EmptyState icon={SearchX} title="No matching locks or elections" />
+  ) : (
+    <EmptyState icon={Lock} title="No locks or elections">
+      They appear here while a client holds one, for example with <code>etcdctl lock</code> or{" "}
+      <code>etcdctl elect</code>.
+    </EmptyState>
+  );
+  return (
+    <>
+      <div class="row">{search}</div>
+      <Loaded resource={resource}>
+        {({ queues }) =>
+          queues.some(isShown)
+            ? queues
+                .filter(isShown)
+                .map((queue) => (
+                  <QueueCard key={queue.name} queue={queue} reload={resource.reload} />
+                ))
+            : empty
+        }
+      </Loaded>
+      {pager}
+    </>
+  );
+}
+
+function QueueCard({ queue, reload }: { queue: Queue; reload(): void }) {
+  const { name, holder, waiters, waiterCount } = queue;
+  const [kind, first] = isElection(queue) ? ["Election", "Leader"] : ["Lock", "Holder"];
+  const rows = [holder, ...waiters];
+  const title = (
+    <span class="row">
+      <SafeText text={name} maxLength={200} />
+      <Badge tone={isElection(queue) ? "accent" : "neutral"}>{kind}</Badge>
+    </span>
+  );
+  const shown = waiterCount > waiters.length ? `, first ${waiters.length} shown` : "";
+  const summary = (
+    <span class="muted">
+      {waiterCount === 0 ? "No waiters" : formatCount(waiterCount, "waiter") + shown}
+    </span>
+  );
+  return (
+    <div class="leases-queue">
+      <Card title={title} actions={summary}>
+        <Table
+          label={`${kind} queue`}
+          rows={rows}
+          rowKey={({ key }) => key}
+          columns={[
+            {
+              header: "Position",
+              cell: (one) =>
+                one === holder ? (
+                  <Badge tone="success" hasDot>
+                    {first}
+                  </Badge>
+                ) : (
+                  <Badge>Waiting #{rows.indexOf(one)}</Badge>
+                ),
+            },
+            {
+              header: "Lease",
+              isSecondary: isElection(queue),
+              cell: ({ lease }) => (
+                <a class="mono" href={href("leases", { ...route.value.params, lease })}>
+                  {lease}
+                </a>
+              ),
+            },
+            {
+              header: isElection(queue) ? "Value" : "Key",
+              isSecondary: !isElection(queue),
+              cell: (one) => <ValueOrKey participant={one} />,
+            },
+            {
+              header: "Joined at revision",
+              align: "right",
+              isSecondary: true,
+              cell: ({ token }) => formatNumber(token),
+            },
+            {
+              header: "Actions",
+              isActions: true,
+              cell: (one) =>
+                canWrite(one.key) && (
+                  <Button isSmall onClick={() => evict(queue, one, reload)}>
+                    {one === holder ? "Release" : "Remove"}
+                  </Button>
+                ),
+            },
+          ]}
+        />
+      </Card>
+    </div>
+  );
+}
+
+function ValueOrKey({ participant: { key, value, size } }: { participant: Participant }) {
+  return (
+    <a class="mono" href={href("keys", { key })}>
+      {size === undefined ? <SafeText text={value || key} maxLength={120} /> : formatBytes(size)}
+    </a>
+  );
+}
+
+function evict(queue: Queue, { key }: Participant, reload: () => void): void {
+  const isHolder = key === queue.holder.key;
+  const held = isElection(queue) ? "leadership" : "lock";
+  confirmAction({
+    title: isHolder ? `Release the ${held}` : "Remove from the queue",
+    confirmLabel: isHolder ? `Release ${held}` : "Remove from queue",
+    isDanger: true,
+    body: (
+      <>
+        <p>
+          This deletes the key{" "}
+          <code>
+            <SafeText text={key} />
+          </code>
+          .
+        </p>
+        <p>
+          {isHolder
+            ? "The next client in the queue takes over. The current one may not notice and keep working, so stop it first."
+            : "The client loses its position, and its attempt fails."}
+        </p>
+      </>
+    ),
+    async action() {
+      await call("DELETE", "keys", { query: { key } });
+      toast(isHolder ? `Released the ${held}` : "Removed the client from the queue");
+      reload();
+    },
+  });
+}

@@ -1,0 +1,64 @@
+/** The document of `GET /cluster`, and what follows from it. */
+
+export interface MemberStatus {
+  readonly version: string;
+  /** Null for Go etcd, and for releases of Kvorum that do not report it. */
+  readonly kvorumVersion: string | null;
+  readonly leader: string | null;
+  readonly committedIndex: number;
+  readonly appliedIndex: number;
+  readonly dbSize: number;
+  readonly dbSizeInUse: number;
+  readonly quota: number | null;
+}
+
+export interface Member {
+  readonly id: string;
+  /** Empty until the member has started. */
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
+  readonly isLearner: boolean;
+  readonly reachable: boolean;
+  readonly status: MemberStatus | null;
+  readonly error: string | null;
+}
+
+export interface Alarm {
+  readonly member: string;
+  readonly alarm: string;
+}
+
+export interface Cluster {
+  readonly cluster: string;
+  /** The member that serves the console. */
+  readonly member: string;
+  readonly leader: string | null;
+  readonly revision: number;
+  readonly compactedAt: number;
+  readonly members: readonly Member[];
+  readonly alarms: readonly Alarm[];
+}
+
+export const nameOf = ({ name, id }: Member): string => name || id;
+
+/** The gateway's JSON has IDs in decimal. */
+export const decimalId = (id: string): string => BigInt(`0x${id}`).toString();
+
+export const quorumOf = (voterCount: number): number => Math.floor(voterCount / 2) + 1;
+
+/** How many more voters may fail. Negative if the reachable ones are not a quorum. */
+export function failureTolerance(members: readonly Member[]): number {
+  const voters = members.filter(({ isLearner }) => !isLearner);
+  return voters.filter(({ reachable }) => reachable).length - quorumOf(voters.length);
+}
+
+/** The committed entries that a member has not applied yet. */
+export function lagOf({ members }: Cluster, { appliedIndex }: MemberStatus): number {
+  const committed = Math.max(...members.map(({ status }) => status?.committedIndex ?? 0));
+  return Math.max(0, committed - appliedIndex);
+}
+
+export const NEARLY_FULL = 0.8;
+
+export const quotaShare = ({ dbSize, quota }: MemberStatus): number => (quota ? dbSize / quota : 0);

@@ -1,0 +1,171 @@
+import "./overview.css";
+import { signal } from "@preact/signals";
+import { Download, Plus, Scissors, Shrink } from "lucide";
+import { call } from "../../api/client.ts";
+import { useResource } from "../../api/hooks.ts";
+import { canAdminister, me } from "../../api/session.ts";
+import { useCommands } from "../../navigation/commands.ts";
+import { formatBytes, formatCount, formatNumber } from "../../text/format.ts";
+import { Button } from "../../ui/button.tsx";
+import { Card, PageHeader, Stat } from "../../ui/layout.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { ErrorState, Loaded } from "../../ui/states.tsx";
+import { Charts } from "./charts.tsx";
+import { type Cluster, failureTolerance, type Member, nameOf, quorumOf } from "./cluster.ts";
+import { type ClusterView, compact, defragment, downloadSnapshot } from "./maintenance.tsx";
+import { Members } from "./members.tsx";
+import { addMember } from "./membership.tsx";
+import { addSample, type Sample, type Stats } from "./samples.ts";
+import { Warnings } from "./warnings.tsx";
+
+const CLUSTER_REFRESH_MS = 2000;
+const STATS_REFRESH_MS = 1000;
+
+/** Outside the component, so that the charts survive a visit to another page. */
+const samples = signal<readonly Sample[]>([]);
+let lastStats: Stats | null = null;
+
+async function readStats(signal: AbortSignal): Promise<Stats> {
+  const after = await call<Stats>("GET", "stats", { signal, retries: false });
+  if (lastStats !== null) {
+    samples.value = addSample(samples.peek(), { before: lastStats, after }, Date.now() / 1000);
+  }
+  lastStats = after;
+  return after;
+}
+
+export function Page() {
+  const report = useResource((signal) => call<Cluster>("GET", "cluster", { signal }), [], {
+    refreshMs: CLUSTER_REFRESH_MS,
+  });
+  const stats = useResource(readStats, [], { refreshMs: STATS_REFRESH_MS });
+  const view = report.data && { cluster: report.data, reload: report.reload };
+  const commands = view ? commandsOf(view) : [];
+  useCommands(commands);
+  return (
+    <>
+      <PageHeader
+        title="Overview"
+        description={
+          view && (
+            <>
+              Cluster <span class="mono">{view.cluster.cluster}</span>
+            </>
+          )
+        }
+        actions={commands
+          .filter(({ button }) => button)
+          .map(({ button, icon, run }) => (
+            <Button key={button} icon={icon} onClick={run}>
+              {button}
+            </Button>
+          ))}
+      />
+      <Loaded resource={report}>
+        {(cluster) => {
+          const local = cluster.members.find(({ id }) => id === cluster.member);
+          const add = canAdminister() && (
+            <Button icon={Plus} onClick={() => addMember(view!)}>
+              Add member
+            </Button>
+          );
+          return (
+            <>
+              <Warnings {...view!} />
+              <Figures cluster={cluster} local={local} stats={stats.data} />
+              <Card title="Members" description={describeQuorum(cluster)} actions={add}>
+                <Members {...view!} />
+              </Card>
+              <div class="overview-section">
+                <h2>Activity</h2>
+                <p class="muted">
+                  Live figures of <SafeText text={local ? nameOf(local) : cluster.member} />, for up
+                  to five minutes.
+                </p>
+              </div>
+              {report.error === undefined && <ErrorState error={stats.error} />}
+              <Charts samples={samples.value} />
+            </>
+          );
+        }}
+      </Loaded>
+    </>
+  );
+}
+
+function commandsOf(view: ClusterView) {
+  const { members } = view.cluster;
+  const changes = [
+    { title: "Compact history", button: "Compact", icon: Scissors, run: () => compact(view) },
+    {
+      title: "Defragment all members",
+      button: "Defragment",
+      icon: Shrink,
+      run: () => defragment(view, members),
+    },
+    { title: "Add a member", button: "", icon: Plus, run: () => addMember(view) },
+  ];
+  const snapshot = {
+    title: "Download a snapshot",
+    button: "Snapshot",
+    icon: Download,
+    run: () => downloadSnapshot(view),
+  };
+  return [...(canAdminister() ? changes : []), ...(me().isRoot ? [snapshot] : [])];
+}
+
+function describeQuorum({ members }: Cluster): string {
+  const voters = members.filter(({ isLearner }) => !isLearner).length;
+  return `A quorum is ${quorumOf(voters)} of ${formatCount(voters, "voter")}.`;
+}
+
+function healthOf({ leader, alarms, members }: Cluster): readonly [title: string, tone: string] {
+  if (leader === null) return ["No leader", "danger"];
+  if (alarms.length > 0) return ["Alarm", "danger"];
+  const isComplete = members.every(({ reachable, isLearner }) => reachable || isLearner);
+  return isComplete ? ["Healthy", "success"] : ["Degraded", "warning"];
+}
+
+function Figures(props: { cluster: Cluster; local: Member | undefined; stats: Stats | undefined }) {
+  const { cluster, stats } = props;
+  const status = props.local?.status;
+  const [health, tone] = healthOf(cluster);
+  const tolerance = failureTolerance(cluster.members);
+  return (
+    <div class="stats">
+      <Stat
+        label="Status"
+        value={
+          <span class={`overview-health tone-${tone}`}>
+            <span class="dot" />
+            {health}
+          </span>
+        }
+        hint={
+          tolerance < 0
+            ? "Too few voters are reachable"
+            : `Tolerates ${tolerance === 0 ? "no failure" : formatCount(tolerance, "failure")}`
+        }
+      />
+      <Stat
+        label="Keys"
+        value={stats ? formatNumber(stats.keys) : "–"}
+        hint={stats && `${formatCount(stats.watchers, "watcher")} here`}
+      />
+      <Stat
+        label="Revision"
+        value={formatNumber(cluster.revision)}
+        hint={
+          cluster.compactedAt > 0
+            ? `History starts at ${formatNumber(cluster.compactedAt)}`
+            : "Never compacted"
+        }
+      />
+      <Stat
+        label="Database"
+        value={status ? formatBytes(status.dbSize) : "–"}
+        hint={status?.quota ? `of a ${formatBytes(status.quota)} quota` : "No quota"}
+      />
+    </div>
+  );
+}

@@ -1,0 +1,103 @@
+/** Alarms and other conditions that need attention, each with the action to take. */
+
+import type { ComponentChildren } from "preact";
+import { canAdminister } from "../../api/session.ts";
+import { Button } from "../../ui/button.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { Notice } from "../../ui/states.tsx";
+import { type Alarm, type Cluster, NEARLY_FULL, nameOf, quotaShare } from "./cluster.ts";
+import { type ClusterView, compact, defragment, disarm } from "./maintenance.tsx";
+
+export function Warnings(view: ClusterView) {
+  const { alarms, members } = view.cluster;
+  const noSpace = alarms.filter(({ alarm }) => alarm === "NOSPACE");
+  const corrupt = alarms.filter(({ alarm }) => alarm === "CORRUPT");
+  const nearlyFull = members.filter(({ status }) => status && quotaShare(status) >= NEARLY_FULL);
+  const freeSpace = (
+    <>
+      <Step button="Compact" run={() => compact(view)}>
+        Delete keys that you no longer need, and compact the history.
+      </Step>
+      <Step button="Defragment all" run={() => defragment(view, members)}>
+        Defragment the members to release the space.
+      </Step>
+    </>
+  );
+  return (
+    <>
+      {corrupt.length > 0 && (
+        <Notice tone="danger" title="CORRUPT alarm: the members' data differs">
+          The alarm names <SafeText text={namesOf(view.cluster, corrupt)} />. The cluster rejects
+          reads and writes.
+          <ol class="overview-steps">
+            <li>Stop the affected member, and keep a copy of its data directory.</li>
+            <li>Remove it, and add it again with an empty data directory.</li>
+            <Step button="Disarm" run={() => disarm(view, corrupt)}>
+              Disarm the alarm.
+            </Step>
+          </ol>
+        </Notice>
+      )}
+      {noSpace.length > 0 && (
+        <Notice tone="danger" title="NOSPACE alarm: the database quota is exceeded">
+          The alarm names <SafeText text={namesOf(view.cluster, noSpace)} />. The cluster accepts
+          only reads and deletions.
+          <ol class="overview-steps">
+            {freeSpace}
+            <Step button="Disarm" run={() => disarm(view, noSpace)}>
+              Disarm the alarm.
+            </Step>
+          </ol>
+        </Notice>
+      )}
+      {noSpace.length === 0 && nearlyFull.length > 0 && (
+        <Notice tone="warning" title="The database is nearly full">
+          More than {100 * NEARLY_FULL}% of the quota is allocated on{" "}
+          <SafeText text={nearlyFull.map(nameOf).join(", ")} />. Writes fail when it is reached.
+          <ol class="overview-steps">{freeSpace}</ol>
+        </Notice>
+      )}
+      {members
+        .filter(({ error, name }) => error !== null && name !== "")
+        .map((member) => (
+          <Notice
+            key={member.id}
+            tone={member.reachable ? "neutral" : "warning"}
+            title={
+              <>
+                <SafeText text={member.name} />{" "}
+                {member.reachable ? "is running, but its status is unavailable" : "is unreachable"}
+              </>
+            }
+          >
+            {member.reachable
+              ? "This member cannot query it at its client URL."
+              : "Check its process and the network. If its data is lost, remove it before you add a replacement."}
+            <div class="muted small">
+              <SafeText text={member.error!} />
+            </div>
+          </Notice>
+        ))}
+    </>
+  );
+}
+
+function Step(props: { button: string; run(): void; children: ComponentChildren }) {
+  return (
+    <li>
+      {props.children}
+      {canAdminister() && (
+        <Button isSmall onClick={props.run}>
+          {props.button}
+        </Button>
+      )}
+    </li>
+  );
+}
+
+/** A corruption alarm has member ID 0 if no majority could tell which member is wrong. */
+function namesOf({ members }: Cluster, alarms: readonly Alarm[]): string {
+  const nameFor = ({ member }: Alarm) =>
+    member === "0" ? "the whole cluster" : members.find(({ id }) => id === member)?.name || member;
+  return alarms.map(nameFor).join(", ");
+}
