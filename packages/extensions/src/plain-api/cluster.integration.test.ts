@@ -79,7 +79,8 @@ describe("with two Go members", { skip: skipWithoutPrograms(["kvorum", "go"]) },
     await call("auth/role/add", { name: "root" });
     await call("auth/user/grant", { user: "root", role: "root" });
     await call("auth/enable", {});
-    const [root, alice] = [basic("root", "pw"), basic("alice", "pw")];
+    const root = { ...basic("root", "pw"), "user-agent": "curl/8" };
+    const alice = basic("alice", "pw");
     const { leader, members } = (await api.send("GET /cluster", { headers: root })).json;
     assert.equal(leader, idOf(1));
     const kinds = members.map(({ name, status }: (typeof members)[0]) => [

@@ -30,7 +30,9 @@ async function submit(page: Page, name: string, fields: Record<string, string> =
     await page.getByRole("dialog").last().getByLabel(label, { exact: true }).fill(value);
   }
   await confirm.click();
-  await confirm.waitFor({ state: "detached" });
+  const error = page.getByRole("dialog").getByRole("alert");
+  await Promise.race([confirm.waitFor({ state: "detached" }), error.waitFor()]);
+  assert.deepEqual(await error.allInnerTexts(), []);
 }
 
 async function assertFitsPhone(page: Page): Promise<void> {

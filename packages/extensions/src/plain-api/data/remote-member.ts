@@ -77,9 +77,10 @@ async function connect(calls: Calls, member: pb.Member) {
 /** A caller's certificate cannot be passed on. The other member then sees this member's certificate. */
 async function credentialsOf(calls: Calls): Promise<CallMetadata> {
   const { identity, metadata = [], password } = calls.caller;
-  if (password === undefined || typeof identity !== "object") return metadata;
+  if (password === undefined || typeof identity !== "object")
+    return metadata.filter(([name]) => name === "token");
   const { token } = await calls.call(auth.authenticate, { name: identity.user, password });
-  return [...metadata, ["token", token]];
+  return [["token", token]];
 }
 
 /** The files are read for each connection, so that they can be rotated. */
