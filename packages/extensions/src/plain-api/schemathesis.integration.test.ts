@@ -38,10 +38,12 @@ test(`schemathesis finds no response outside the OpenAPI document (seed ${SEED})
   skip: skipWithout("schemathesis"),
   timeout: 30 * 60_000,
 }, async (t) => {
-  const { api, url } = await startWithApi(t);
+  const directory = TemporaryDirectory.create({ name: "schemathesis" });
+  // Without --health-check-allow, the catalog makes no connections.
+  const flags = ["--enable-catalog", `--audit-log-path=${join(directory.path, "audit.log")}`];
+  const { api, url } = await startWithApi(t, { flags });
   for (const key of ["0", "a/b", "%FF"]) await api.put(`${key}?ttl=1h`, Uint8Array.of(0xff));
   await api.send("POST /locks/0?ttl=1h");
-  const directory = TemporaryDirectory.create({ name: "schemathesis" });
   t.after(() => directory.remove());
   writeFileSync(join(directory.path, "schemathesis.toml"), CONFIGURATION);
   const child = spawn(

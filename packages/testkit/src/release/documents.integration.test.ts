@@ -61,6 +61,10 @@ for (const [page, expected] of [
   ["docs/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
   ["docs/migration.md", /^OK\n/],
   ["docs/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
+  [
+    "docs/plain-api.md",
+    /\nhello\{"revision":3,.*"changes":\[\{"type":"put","key":"app\/greeting","value":"hi"/s,
+  ],
   ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\n$/],
 ] as const) {
   test(`the commands in ${page} work`, { skip }, () => {

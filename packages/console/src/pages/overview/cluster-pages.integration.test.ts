@@ -92,11 +92,11 @@ describe("cluster pages", { skip: skipWithoutBrowser }, () => {
     await assertAccessible(page);
     await tab(page, "Locks and elections");
     await row(page, "Leader").getByText(SHOWN_MARKUP).waitFor();
-    await row(page, "Waiting #1").getByRole("link", { name: waiter }).waitFor();
+    await row(page, "Waiting #1").getByRole("link", { name: waiter, exact: true }).waitFor();
     await assertAccessible(page);
     await row(page, holder).getByRole("button", { name: "Release" }).click();
     await submit(page, "Release lock");
-    await row(page, "Holder").getByRole("link", { name: waiter }).click();
+    await row(page, "Holder").getByRole("link", { name: waiter, exact: true }).click();
     await page.getByRole("dialog").getByRole("link", { name: "app/lock/" }).waitFor();
     await button(page, "Renew").click();
     await page.getByText("Renewed the lease for 1 h").waitFor();
@@ -248,7 +248,7 @@ describe("cluster pages", { skip: skipWithoutBrowser }, () => {
     await target.kill();
     await page.getByText(`${target.name} is unreachable`).waitFor();
     await page.getByText("Degraded").waitFor();
-    await row(page, "Leader").waitFor();
+    await row(page, /Leader/).waitFor();
     await page.getByRole("link", { name: "Leases and locks" }).click();
     await row(page, "app/own/").waitFor();
     await page.getByRole("link", { name: "Access" }).click();
