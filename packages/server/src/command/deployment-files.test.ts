@@ -1,4 +1,4 @@
-/** The settings in the files of `deploy` are settings that a member takes. */
+/** Checks that a member accepts the settings in the files of `deploy`. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -17,7 +17,7 @@ function deployFile(name: string): string {
   return readFileSync(new URL(`../../../../deploy/${name}`, import.meta.url), "utf8");
 }
 
-/** What a start with these settings leads to; no setting is unknown or on its way out. */
+/** Returns the resulting configuration, and asserts that no setting is unknown or deprecated. */
 function settingsOf(environment: Environment, ...flags: readonly string[]): ServerConfig {
   let log = "";
   const decision = decideStart({
@@ -37,7 +37,7 @@ function settingsOf(environment: Environment, ...flags: readonly string[]): Serv
   return decision.config;
 }
 
-test("the compose file starts members that name each other", () => {
+test("the compose file starts members that list each other", () => {
   const { services, volumes } = parse(deployFile("compose.yaml"), { merge: true }) as {
     services: { [name: string]: { environment: Environment; volumes: string[] } };
     volumes: { [name: string]: null };
@@ -53,7 +53,7 @@ test("the compose file starts members that name each other", () => {
   }
 });
 
-test("the example of a configuration file is taken as it is", () => {
+test("the example configuration file is accepted unchanged", () => {
   const path = fileURLToPath(new URL("../../../../deploy/archive/etcd.conf.yml", import.meta.url));
   assert.equal(settingsOf({}, "--config-file", path).name, "infra0");
 });
@@ -70,14 +70,14 @@ test("the systemd unit sets only variables that exist", () => {
   );
 });
 
-test("members of the chart take each other for peers by the names that it asks of certificates", async () => {
+test("a certificate with the chart's DNS names passes the peer address check", async () => {
   const names = [...deployFile("chart/values.yaml").matchAll(/^# {3}(\S+)$/gm)].map((match) =>
     match[1]!.replace("<release>", "etcd").replace("<namespace>", "prod"),
   );
   const client = {
     extensions: { alternativeNames: { dnsNames: names } },
   } as unknown as Certificate;
-  // As Kubernetes answers: for the address of a pod, its full name alone.
+  // In Kubernetes, a reverse lookup of a pod's address returns only its fully qualified name.
   const resolver = {
     listed: () => [],
     reverse: async () => ["etcd-0.etcd-peers.prod.svc.cluster.local"],
