@@ -28,6 +28,7 @@ const layers = {
   peer: { pure: false, imports: ["base", "net", "proto", "names"] },
   client: { pure: false, imports: ["base", "net", "proto", "names", "http2", "recipes"] },
   library: { pure: false, imports: ["base", "net", "proto", "recipes", "catalog", "client"] },
+  diagnosis: { pure: false, imports: ["base", "client"] },
   telemetry: { pure: false, imports: ["base"] },
   member: {
     pure: false,
@@ -62,6 +63,7 @@ const layers = {
       "http2",
       "catalog",
       "client",
+      "diagnosis",
       "library",
       "member",
       "recipes",
@@ -110,7 +112,7 @@ const layers = {
     pure: false,
     imports: [
       ...["base", "net", "proto", "http2", "client", "library", "telemetry", "storage", "store"],
-      ...["catalog", "command-line", "etcdctl", "etcdutl", "extensions"],
+      ...["catalog", "command-line", "diagnosis", "etcdctl", "etcdutl", "extensions"],
     ],
   },
   // Runs in a browser. Its dependencies are compiled into the assets.

@@ -73,6 +73,20 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.instance }} uses more than 80 % of its file descriptors."
+      - alert: KvorumDiskNearlyFull
+        expr: kvorum_disk_available_bytes < etcd_mvcc_db_total_size_in_use_in_bytes + 128 * 1024 * 1024
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has no space for a copy of the store. Run 'kvorum doctor'."
+      - alert: KvorumSettingsDiffer
+        expr: max by (job, name) (kvorum_setting) != min by (job, name) (kvorum_setting)
+        for: 1h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The members of {{ $labels.job }} have different values for {{ $labels.name }}."
       - alert: KvorumHeapRejections
         expr: increase(kvorum_heap_rejections_total[10m]) > 0
         for: 1m

@@ -2,11 +2,15 @@
 
 import { badArguments, type Command } from "@kvorum/command-line";
 import { agentCommand } from "./agent/command.ts";
+import { doctorCommand } from "./doctor/command.ts";
 import { memberCommand } from "./member/command.ts";
 import { nodeCommand } from "./node/command.ts";
 import { serviceCommand } from "./service/command.ts";
+import { usageCommand } from "./usage/command.ts";
 
 const commands: readonly Command[] = [
+  doctorCommand,
+  usageCommand,
   memberCommand,
   launched("etcd", "Runs a member"),
   launched("etcdctl", "Sends requests to a cluster"),

@@ -5,6 +5,7 @@ import { audit } from "./audit/extension.ts";
 import { catalog } from "./catalog/extension.ts";
 import { webConsole } from "./console/extension.ts";
 import { consul } from "./consul/extension.ts";
+import { diagnosis } from "./diagnosis/extension.ts";
 import { dns } from "./dns/extension.ts";
 import { example } from "./example/extension.ts";
 import { join } from "./join/extension.ts";
@@ -25,5 +26,6 @@ export const extensions: readonly Extension[] = [
   join,
   dns,
   consul,
+  diagnosis,
   example,
 ];

@@ -6,6 +6,7 @@
 import type { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { memberIdText } from "@kvorum/store";
 import type { MetricsRegistry } from "@kvorum/telemetry";
+import type { ServerConfig } from "./config/server-config.ts";
 import type { Gateway } from "./gateway/gateway.ts";
 import type { GrpcMember } from "./member/grpc-member.ts";
 import type { ServerMetrics } from "./metrics/families.ts";
@@ -15,6 +16,7 @@ import type { WatchStreamsGauge } from "./services/watch.ts";
 const ALARM_NAMES = ["NONE", "NOSPACE", "CORRUPT"] as const;
 
 export interface MetricSources {
+  readonly config: ServerConfig;
   readonly registry: MetricsRegistry;
   readonly metrics: ServerMetrics;
   readonly grpc: GrpcMetrics;
@@ -42,6 +44,18 @@ export function wireMetrics(sources: MetricSources): void {
   for (const { name, stage, isEnabled } of sources.featureGates) {
     metrics.featureEnabled.child(name, stage).set(isEnabled ? 1 : 0);
   }
+
+  const { config } = sources;
+  metrics.setting.child("heartbeat-interval").set(config.heartbeatIntervalMs);
+  metrics.setting.child("election-timeout").set(config.electionTimeoutMs);
+  metrics.setting.child("max-request-bytes").set(config.maxRequestBytes);
+  metrics.setting.child("max-txn-ops").set(config.maxTxnOps);
+  metrics.setting
+    .child("auto-compaction")
+    .set(/[1-9]/.test(config.autoCompactionRetention) ? 1 : 0);
+  metrics.diskAvailable.readFrom(
+    () => disk.fileSystem.freeBytes?.(disk.directory.snapDirectory) ?? Number.POSITIVE_INFINITY,
+  );
 
   metrics.hasLeader.readFrom(() => (member.hasLeader ? 1 : 0));
   metrics.isLeader.readFrom(() => (member.isLeader ? 1 : 0));

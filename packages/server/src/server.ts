@@ -325,6 +325,7 @@ async function serve(
         transport.handle(request, response) || requests.handle(request, response),
     });
     wireMetrics({
+      config,
       registry,
       metrics,
       grpc,

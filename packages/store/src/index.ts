@@ -119,7 +119,7 @@ export {
   type MembershipState,
   type SnapshotTree,
 } from "./membership/snapshot-tree.ts";
-export type { KeyBrowser } from "./mvcc/key-browser.ts";
+export type { KeyBrowser, RevisionPosition } from "./mvcc/key-browser.ts";
 export type { StoredHash } from "./mvcc/kv-hash.ts";
 export type { MvccCounters } from "./mvcc/mvcc-store.ts";
 export type { ReadSizes } from "./read-limits.ts";

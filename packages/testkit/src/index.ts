@@ -8,6 +8,7 @@ export {
   skipWithoutPrograms,
 } from "./cluster/cluster-programs.ts";
 export { NamespaceNetwork } from "./cluster/network-namespaces.ts";
+export { SystemCallFaults } from "./faults/system-call-faults.ts";
 export { checkAgreement } from "./history/agreement-checker.ts";
 export {
   type CheckOptions,

@@ -86,7 +86,8 @@ export class ReplicaView {
     return this.#member.store.compactRevision;
   }
   /** Check the caller's permission with a Range call before you return anything from it. */
-  readonly keys: Pick<KeyBrowser, "seek" | "read" | "changeBefore" | "newestChange"> = {
+  readonly keys: Pick<KeyBrowser, "seek" | "read" | "changeBefore" | "newestChange" | "measure"> = {
+    measure: (after, visit) => this.#browse((keys) => keys.measure(after, visit)),
     seek: (range, revision) => this.#browse((keys) => keys.seek(range, revision)),
     newestChange: (range, revision) => this.#browse((keys) => keys.newestChange(range, revision)),
     read: (key, revision) => this.#browse((keys) => keys.read(key, revision)),

@@ -141,6 +141,8 @@ export const families = {
   loopHoldDuration: histogram("kvorum_event_loop_hold_duration_seconds", "Holds of the event loop of 10 ms and more, by what held it.", [0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5], "cause"),
   longestLoopHold: gauge("kvorum_event_loop_longest_hold_seconds", "The longest of them since the start.", "cause"),
 
+  diskAvailable: gauge("kvorum_disk_available_bytes", "Free space on the file system of the store; +Inf if it is unknown."),
+  setting: gauge("kvorum_setting", "The value of a flag that should be equal on all members.", "name"),
   heapLimit: gauge("kvorum_heap_limit_bytes", "Limit of the JavaScript heap's old generation."),
   heapRejections: counter("kvorum_heap_rejections_total", "Requests rejected because the heap was near its limit.", "kind"),
   v2StoreSize: gauge("kvorum_v2_store_size_bytes", "Approximate memory used by v2 keys and accounts."),

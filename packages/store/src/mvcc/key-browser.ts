@@ -4,6 +4,7 @@
  * permission checks here, and the caller must not pass a revision that has been compacted.
  */
 
+import { EMPTY_BYTES, equalBytes } from "@kvorum/base";
 import * as mvccpb from "@kvorum/proto/mvccpb";
 import type { KeyRange } from "./key-index.ts";
 import type { MvccStore } from "./mvcc-store.ts";
@@ -15,6 +16,17 @@ export interface KeyChange {
   readonly revision: number;
   /** Null for a deletion. */
   readonly entry: mvccpb.KeyValue | null;
+}
+
+/** One `measure` stops after this many revisions or bytes. */
+const MEASURED_REVISIONS = 256;
+const MEASURED_BYTES = 1024 * 1024;
+
+/** The revision of a key at which `measure` stopped. */
+export interface RevisionPosition {
+  readonly key: Uint8Array;
+  readonly main: number;
+  readonly sub: number;
 }
 
 export class KeyBrowser {
@@ -53,6 +65,41 @@ export class KeyBrowser {
       if (exists || index.foundMain > compactRevision) newest = Math.max(newest, index.foundMain);
     }
     return { revision: newest, next: null };
+  }
+
+  /**
+   * Visits the next stored revisions, in key order and newest first. Returns the position to continue
+   * after, or null at the end.
+   * @param visit - `version` is the key's version for its live revision, and 0 for its history.
+   */
+  measure(
+    after: RevisionPosition | null,
+    visit: (key: Uint8Array, sizeBytes: number, version: number) => void,
+  ): RevisionPosition | null {
+    const { index, backend } = this.#mvcc;
+    const cursor = index.cursor({ start: after?.key ?? EMPTY_BYTES, end: null });
+    let last = after;
+    let [count, bytes] = [0, 0];
+    const isSpent = () => count >= MEASURED_REVISIONS || bytes >= MEASURED_BYTES;
+    for (let id = cursor.next(); id >= 0; id = cursor.next()) {
+      const key = index.keyBytes(id);
+      const measureOne = (main: number, sub: number, version: number): void => {
+        // A running compaction deletes records before it prunes the index.
+        const sizeBytes = backend.getRevision(main, sub)?.length ?? 0;
+        visit(key, sizeBytes, version);
+        last = { key, main, sub };
+        count++;
+        bytes += sizeBytes;
+      };
+      const isResumed = after !== null && equalBytes(key, after.key);
+      if (!isResumed) measureOne(index.modRevision(id), index.modSub(id), index.version(id));
+      let node = isResumed ? index.historyBefore(id, after.main, after.sub) : index.historyOf(id);
+      while (node !== 0 && !isSpent()) {
+        node = index.visitHistory(node, 1, (main, sub) => measureOne(main, sub, 0));
+      }
+      if (isSpent()) return last;
+    }
+    return null;
   }
 
   /** Returns a copy of the entry as of `revision`, or null if the key did not exist. */

@@ -57,6 +57,7 @@ test("the commands in docs/clustering.md grow and shrink a cluster", { skip }, (
 
 for (const [page, expected] of [
   ["docs/audit.md", /"method":"DeleteRange","verb":"write","key":"app\/"/],
+  ["docs/diagnosis.md", /^\/app\/config\/ +1 .* 1 of 1 members responded/ms],
   ["docs/concepts.md", /\nblue\nSUCCESS\n.*"Count" : 0\n$/s],
   ["docs/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
   ["docs/migration.md", /^OK\n/],

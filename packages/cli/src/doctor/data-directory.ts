@@ -1,0 +1,53 @@
+/** Examines the data directory of a stopped Kvorum or Go member, without changing it. */
+
+import { join } from "node:path";
+import { CorruptionError } from "@kvorum/base";
+import type { DataDirectoryEvidence } from "@kvorum/diagnosis";
+import { etcdserverpb } from "@kvorum/proto";
+import {
+  BBOLT_FILE,
+  LMDB_FILE,
+  LockedLog,
+  NodeFileSystem,
+  StorageError,
+  Wal,
+} from "@kvorum/storage";
+
+export function examineDataDirectory(path: string, walDirectory: string): DataDirectoryEvidence {
+  const fileSystem = new NodeFileSystem();
+  const directory = walDirectory || join(path, "member", "wal");
+  const availableBytes = fileSystem.freeBytes(path);
+  const evidence = {
+    path,
+    problem: null,
+    clusterId: null,
+    memberId: null,
+    storeBytes: null,
+    availableBytes: Number.isFinite(availableBytes) ? availableBytes : null,
+  };
+  try {
+    if (!Wal.exists({ fileSystem, directory })) {
+      return {
+        ...evidence,
+        problem: { kind: "empty", message: `There is no WAL in ${directory}` },
+      };
+    }
+    const log = LockedLog.open({ fileSystem, directory, mayRepair: false });
+    log.close();
+    const { ClusterID, NodeID } = etcdserverpb.decodeMetadata(log.records.metadata);
+    const store = (name: string) => fileSystem.status(join(path, "member", "snap", name));
+    return {
+      ...evidence,
+      clusterId: ClusterID.toString(16),
+      memberId: NodeID.toString(16),
+      storeBytes: (store(LMDB_FILE) ?? store(BBOLT_FILE))?.sizeBytes ?? null,
+    };
+  } catch (error) {
+    if (error instanceof CorruptionError) {
+      return { ...evidence, problem: { kind: "corrupt", message: error.message } };
+    }
+    if (!(error instanceof StorageError)) throw error;
+    const message = error.code === "locked" ? "a member is running on it" : error.message;
+    return { ...evidence, problem: { kind: "unreadable", message } };
+  }
+}

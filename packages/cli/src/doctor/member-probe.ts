@@ -1,0 +1,181 @@
+/** Reads one endpoint. Each source may fail on its own: /metrics needs no login or quorum, for example. */
+
+import { addressText, ClientError, endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
+import {
+  type ListedMember,
+  listedMembers,
+  type MemberEvidence,
+  readMetrics,
+  readSettings,
+  type Values,
+} from "@kvorum/diagnosis";
+import { type Connection, withSystemCas } from "@kvorum/etcdctl/session";
+import type { Etcd } from "@kvorum/library";
+import { HttpClient } from "@kvorum/net";
+import type { etcdserverpb } from "@kvorum/proto";
+import type { Session } from "../framework/session.ts";
+
+export type Reading = Pick<
+  MemberEvidence,
+  "id" | "clusterId" | "version" | "error" | "members" | "clockOffsetMs"
+> & {
+  /** Null if the endpoint did not respond. */
+  readonly values: Values | null;
+};
+
+export class MemberProbe {
+  readonly endpoint: string;
+  readonly url: string;
+  readonly isTls: boolean;
+  readonly etcd: Etcd;
+  /** The last `/metrics` page. */
+  metricsPage: string | null = null;
+  readonly #anonymous: Etcd | null;
+  readonly #http: HttpClient;
+  readonly #session: Session;
+
+  /** @throws EndpointError */
+  static async open(session: Session, endpoint: string): Promise<MemberProbe> {
+    const connection = await session.connection();
+    const endpoints = [endpoint];
+    const etcd = await session.lazyEtcd({ endpoints });
+    const anonymous =
+      connection.credentials === null
+        ? null
+        : await session.lazyEtcd({ endpoints, credentials: null });
+    return new MemberProbe({ session, connection, endpoint, etcd, anonymous });
+  }
+
+  private constructor(parts: {
+    session: Session;
+    connection: Connection;
+    endpoint: string;
+    etcd: Etcd;
+    anonymous: Etcd | null;
+  }) {
+    const { session, connection, endpoint } = parts;
+    const parsed = parseEndpoint(endpoint);
+    this.endpoint = endpoint;
+    this.isTls = usesTls([parsed], connection.tls !== null);
+    this.url = endpointUrl(parsed, this.isTls);
+    this.etcd = parts.etcd;
+    this.#anonymous = parts.anonymous;
+    this.#http = new HttpClient({ tls: withSystemCas(connection.tls, session.terminal.env) });
+    this.#session = session;
+  }
+
+  get address(): string {
+    return addressText(parseEndpoint(this.endpoint));
+  }
+
+  async read(): Promise<Reading> {
+    const [page, settings] = await Promise.all([this.#get("/metrics"), this.#settings()]);
+    this.metricsPage = page.text;
+    const metrics = page.text === null ? null : readMetrics(page.text);
+    // A gRPC call would wait for the whole command timeout if nothing listens.
+    const { status, members, error } = page.isRefused
+      ? { status: null, members: null, error: page.error }
+      : await this.#status();
+    // Any server may have a /metrics page.
+    const isReached = status !== null || (metrics !== null && metrics.id !== null);
+    return {
+      id: status?.header?.memberId.toString(16) ?? metrics?.id ?? null,
+      clusterId: status?.header?.clusterId.toString(16) ?? null,
+      version: status?.version ?? metrics?.version ?? null,
+      error: isReached ? error : (page.error ?? error),
+      members,
+      clockOffsetMs: page.clockOffsetMs,
+      values: isReached ? { ...statusValues(status), ...settings, ...metrics?.values } : null,
+    };
+  }
+
+  /** Returns null if the call fails. */
+  async attempt<Result>(call: (etcd: Etcd) => Promise<Result>): Promise<Result | null> {
+    try {
+      return await call(this.etcd);
+    } catch (error) {
+      if (error instanceof ClientError && !this.#session.signal.aborted) return null;
+      throw error;
+    }
+  }
+
+  /** A login needs a quorum, so a failed call is repeated without credentials, which older releases accept. */
+  async #status() {
+    let error: string | null = null;
+    for (const etcd of [this.etcd, this.#anonymous]) {
+      if (etcd === null) continue;
+      try {
+        const status = await etcd.raw.maintenance.status({});
+        return { status, members: await this.#members(etcd), error };
+      } catch (cause) {
+        if (!(cause instanceof ClientError) || this.#session.signal.aborted) throw cause;
+        error ??= cause.cause instanceof Error ? cause.cause.message : cause.message;
+      }
+    }
+    return { status: null, members: null, error };
+  }
+
+  /** The member's own list, which needs no quorum. Go learners reject the call. */
+  async #members(etcd: Etcd): Promise<ListedMember[] | null> {
+    const list = await this.attempt(() => etcd.raw.cluster.memberList({ linearizable: false }));
+    return list && listedMembers(list.members);
+  }
+
+  async #settings(): Promise<Values> {
+    const { text } = await this.#get("/debug/vars");
+    try {
+      const { cmdline } = JSON.parse(text ?? "{}");
+      return Array.isArray(cmdline) ? readSettings(cmdline.map(String)) : {};
+    } catch {
+      // Not etcd's page, so the settings stay unknown.
+      return {};
+    }
+  }
+
+  async #get(path: string) {
+    const { flags, signal } = this.#session;
+    const sentMs = Date.now();
+    try {
+      const { status, headers, body } = await this.#http.send(this.url, {
+        path,
+        signal,
+        connectTimeoutMs: flags.durationMs("dial-timeout"),
+        idleTimeoutMs: flags.durationMs("command-timeout"),
+      });
+      // The Date header is truncated to a second, and servers may cache it for another.
+      const dateMs = Date.parse(headers.date ?? "");
+      const clockOffsetMs = Number.isNaN(dateMs)
+        ? null
+        : ([dateMs - Date.now(), dateMs + 2000 - sentMs] as const);
+      return {
+        text: status === 200 ? body.toString() : null,
+        clockOffsetMs,
+        error: null,
+        isRefused: false,
+      };
+    } catch (error) {
+      if (signal.aborted) throw error;
+      const { code, message } = error as NodeJS.ErrnoException;
+      const isRefused = code === "ECONNREFUSED" || code === "ENOTFOUND" || /x509: /.test(message);
+      return {
+        text: null,
+        clockOffsetMs: null,
+        error: message || (code ?? "no response"),
+        isRefused,
+      };
+    }
+  }
+}
+
+function statusValues(status: etcdserverpb.StatusResponse | null): Values {
+  if (status === null) return {};
+  return {
+    hasLeader: status.leader === 0n ? 0 : 1,
+    revision: status.header?.revision,
+    committedIndex: status.raftIndex,
+    appliedIndex: status.raftAppliedIndex,
+    dbBytes: status.dbSize,
+    dbInUseBytes: status.dbSizeInUse,
+    quotaBytes: status.dbSizeQuota || undefined,
+  };
+}

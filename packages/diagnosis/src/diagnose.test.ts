@@ -1,0 +1,220 @@
+/** Tests the default thresholds, and the findings that are slow or unsafe to provoke on real members. */
+
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { diagnose } from "./diagnose.ts";
+import {
+  type Evidence,
+  type MemberEvidence,
+  unreachedMember,
+  type Values,
+} from "./evidence/evidence.ts";
+import { readMetrics, readSettings } from "./evidence/metrics.ts";
+
+const NOW_SECONDS = 1_800_000_000;
+const GIB = 2 ** 30;
+const list = ["1", "2", "3"].map((id) => ({
+  id,
+  name: `m${id}`,
+  peerUrls: [`https://10.0.0.${id}:2380`],
+  clientUrls: [`https://10.0.0.${id}:2379`],
+  isLearner: false,
+}));
+
+/** A member that serves 1,000 writes a second, `seconds` after its start. */
+function reading(seconds: number): Values {
+  const count = 1000 * seconds;
+  const rtt = list.flatMap(({ id }) => [
+    [`link:${id}`, 1],
+    [`rtt:${id}:0.0016`, seconds],
+    [`rtt:${id}:+Inf`, seconds],
+  ]);
+  return {
+    ...Object.fromEntries(rtt),
+    "fsync:0.004": 0.995 * count,
+    "fsync:0.128": count,
+    "fsync:+Inf": count,
+    "commit:0.016": 10 * seconds,
+    "commit:+Inf": 10 * seconds,
+    startSeconds: NOW_SECONDS - 100_010,
+    hasLeader: 1,
+    leaderChanges: 1,
+    lateHeartbeats: 7,
+    revision: count,
+    compactRevision: 99_700_000,
+    keys: 20_000,
+    puts: count,
+    putBytes: 500 * count,
+    committedIndex: count + 5,
+    appliedIndex: count,
+    events: 50 * count,
+    watchers: 5000,
+    slowWatchers: 0,
+    dbBytes: 0.4 * GIB,
+    dbInUseBytes: 2500 * seconds,
+    quotaBytes: 2 * GIB,
+    availableBytes: 50 * GIB,
+    sentBytes: 27_000 * count,
+    calls: 2 * count,
+    "calls:Range": 10 * seconds,
+    "calls:Authenticate": seconds,
+    leasesGranted: 30 * seconds,
+    leasesRevoked: 29 * seconds,
+    leasesExpired: 20 * seconds,
+    descriptors: 900,
+    maxDescriptors: 65_536,
+    residentBytes: GIB,
+    "setting:heartbeat-interval": 100,
+  };
+}
+
+interface Change {
+  /** Applies to the first member. */
+  readonly before?: Values;
+  readonly after?: Values;
+  readonly member?: Partial<MemberEvidence>;
+  readonly cluster?: Partial<Evidence>;
+}
+
+function diagnosis({ before, after, member, cluster }: Change = {}) {
+  const members = list.map(
+    ({ id, name, clientUrls }, index): MemberEvidence => ({
+      ...unreachedMember(name, clientUrls[0]!),
+      id,
+      expectedId: id,
+      clusterId: "c",
+      version: "3.7.1",
+      members: list,
+      clockOffsetMs: [-900, 1100],
+      before: { ...reading(100_000), ...(index === 0 ? before : {}) },
+      after: { ...reading(100_010), ...(index === 0 ? after : {}) },
+      ...(index === 0 ? member : {}),
+    }),
+  );
+  const [key, prefix] = [
+    { name: "k", writes: 20, bytes: 10_000 },
+    { name: "p/", writes: 9000, bytes: 4_500_000 },
+  ];
+  return diagnose({
+    nowMs: NOW_SECONDS * 1000,
+    windowSeconds: 10,
+    tolerance: 1,
+    memoryLimitBytes: 4 * GIB,
+    members,
+    memberList: list,
+    alarms: [],
+    writes: { seconds: 10, writes: 10_000, bytes: 5_000_000, key, prefix },
+    certificates: [],
+    dataDirectory: null,
+    ...cluster,
+  });
+}
+
+test("a healthy, busy cluster has no findings at the default thresholds", () => {
+  const { status, findings, checks } = diagnosis();
+  assert.deepEqual([status, findings], ["ok", []]);
+  assert.deepEqual(
+    checks.filter((check) => check.status !== "ok").map(({ id }) => id),
+    ["consistency", "backups"],
+  );
+});
+
+test("without metrics, the checks that need them are not ok", () => {
+  const values = { hasLeader: 1, dbBytes: 1, dbInUseBytes: 1 };
+  const members = [{ ...unreachedMember("m1", "a:1"), before: values, after: values }];
+  const { checks } = diagnosis({
+    cluster: { members, memberList: null, writes: "permission denied" },
+  });
+  assert.deepEqual(
+    checks.filter(({ status }) => status === "ok").map(({ id }) => id),
+    ["fragmentation", "availability"],
+  );
+});
+
+const certificate = {
+  role: "peer",
+  subject: "CN=m1",
+  notBeforeMs: 0,
+  notAfterMs: NOW_SECONDS * 2000,
+  uncoveredHost: null,
+  alternativeNames: "",
+  missingUsages: ["clientAuth"],
+} as const;
+const cut = { "link:2": 0 };
+const learners = [{ ...list[0]!, isLearner: true }, ...list.slice(1), { ...list[2]!, id: "4" }];
+const prefix = { name: "logs/", writes: 90, bytes: 9e7 };
+
+// biome-ignore format: one case per line
+const cases: readonly (readonly [expected: string, change: Change])[] = [
+  ["warning The disk of m1 is slow", { after: { "fsync:0.004": 99_509_000 } }],
+  ["critical The disk of m1 is slow", { before: { "commit:0.256": 1_000_000 }, after: { "commit:0.016": 1_000_000, "commit:0.256": 1_000_000 } }],
+  ["warning m1 is near its quota", { before: { dbBytes: 1.7 * GIB, dbInUseBytes: GIB }, after: { dbBytes: 1.7 * GIB, dbInUseBytes: GIB, keys: 1e6 } }],
+  ["warning m1 is approaching its quota", { before: { dbBytes: GIB, dbInUseBytes: GIB }, after: { dbBytes: 1.01 * GIB, dbInUseBytes: 1.01 * GIB, keys: 1e6 } }],
+  ["warning The disk of m1 is nearly full", { after: { availableBytes: 0.2 * GIB } }],
+  ["warning Compaction is far behind", { after: { dbBytes: GIB, dbInUseBytes: GIB }, before: { dbBytes: GIB } }],
+  ['warning The prefix "logs/" causes most of the growth', { cluster: { writes: { seconds: 10, writes: 100, bytes: 1e8, key: null, prefix } } }],
+  ["critical m1 does not apply committed entries", { after: { appliedIndex: 100_000_000 } }],
+  ["warning m1 has no leader", { before: { hasLeader: 0 }, after: { hasLeader: 0 } }],
+  ["warning m1 is not connected to m2", { before: cut, after: cut }],
+  ["warning m1 fails to send messages to m2", { after: { "sendFailures:2": 40 } }],
+  ["warning The leader changes repeatedly", { after: { leaderChanges: 3 } }],
+  ["warning m1 is starved of CPU", { after: { lateHeartbeats: 20 } }],
+  ["warning The clocks of the members differ", { member: { clockOffsetMs: [2200, 4200] } }],
+  ["critical The client certificate of this client has expired", { cluster: { certificates: [{ ...certificate, role: "client", notAfterMs: 1 }] } }],
+  ["critical The peer certificate of m1 lacks the key usage clientAuth", { after: cut, member: { certificates: [certificate] } }],
+  ["critical Another member responds at the URL of m1", { member: { id: "2" } }],
+  ["warning The members have different member lists", { member: { members: list.slice(1) } }],
+  ["warning The number of voters is even", { cluster: { memberList: list.slice(1) } }],
+  ["warning The learner m1 lags behind", { before: { appliedIndex: 1 }, after: { appliedIndex: 2 }, cluster: { memberList: learners } }],
+  ["warning m1 advertises a loopback address", { cluster: { memberList: [{ ...list[0]!, clientUrls: ["http://localhost:2379"] }, ...list.slice(1)] } }],
+  ["warning The members have different quotas", { after: { quotaBytes: 8 * GIB } }],
+  ["warning m1 is running out of memory", { after: { residentBytes: 3.9 * GIB } }],
+  ["critical m1 is running out of memory", { after: { heapRejections: 1 } }],
+  ["warning m1 started recently", { after: { startSeconds: NOW_SECONDS - 2 } }],
+  ["warning Watchers of m1 are falling behind", { before: { slowWatchers: 1 }, after: { slowWatchers: 2 } }],
+  ["warning m1 is running out of file descriptors", { after: { descriptors: 60_000 } }],
+  ["warning Many leases expire together", { after: { leasesExpired: 2_010_000 } }],
+  ["critical The cluster has detected corruption", { cluster: { alarms: [{ memberId: "1", alarm: "CORRUPT" }] } }],
+  ["warning The backup of m1 is stale", { after: { backupLagSeconds: 400 } }],
+  ["warning The backups have not been verified recently", { after: { backupLagSeconds: 1, backupVerifiedSeconds: 1 } }],
+];
+
+for (const [expected, change] of cases) {
+  test(`the only finding is: ${expected}`, () => {
+    assert.deepEqual(
+      diagnosis(change).findings.map(({ severity, summary }) => `${severity} ${summary}`),
+      [expected],
+    );
+  });
+}
+
+test("two slow syncs are not a slow disk", () => {
+  const before = { "fsync:0.004": 0, "fsync:0.128": 0, "fsync:+Inf": 0 };
+  const after = { "fsync:0.004": 20, "fsync:0.128": 22, "fsync:+Inf": 22 };
+  assert.deepEqual(diagnosis({ before, after }).findings, []);
+});
+
+test("metrics are summed over their labels, and a command line yields only known settings", () => {
+  const page = `# HELP etcd_server_id x
+etcd_server_id{server_id="ab"} 1
+grpc_server_started_total{grpc_method="Range",grpc_type="unary"} 1e+06
+grpc_server_started_total{grpc_method="Put",grpc_type="unary"} 2
+kvorum_disk_available_bytes +Inf
+constructor 1
+`;
+  assert.deepEqual(readMetrics(page), {
+    id: "ab",
+    version: null,
+    values: { calls: 1_000_002, "calls:Range": 1e6 },
+  });
+  assert.deepEqual(
+    readSettings([
+      "etcd",
+      "-heartbeat-interval",
+      "50",
+      "--discovery-password=1",
+      "--auto-compaction-retention=0",
+    ]),
+    { "setting:heartbeat-interval": 50, "setting:auto-compaction": 0 },
+  );
+});

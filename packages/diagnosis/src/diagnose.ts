@@ -1,0 +1,57 @@
+/** Runs all rules. docs/diagnosis.md lists their thresholds. */
+
+import type { Evidence } from "./evidence/evidence.ts";
+import { availability, certificates } from "./rules/availability.ts";
+import { backups } from "./rules/backups.ts";
+import { cpu, network, slowDisk } from "./rules/latency.ts";
+import { memory, storms, watchers } from "./rules/load.ts";
+import { consistency, identity, membership, settings } from "./rules/membership.ts";
+import { type Finding, type Rule, reached } from "./rules/rule.ts";
+import { compaction, fragmentation, runawayWriter, space } from "./rules/space.ts";
+
+const RULES: readonly Rule[] = [
+  ...[slowDisk, space, compaction, runawayWriter, fragmentation, availability, network, cpu],
+  ...[certificates, identity, membership, memory, watchers, storms, consistency, backups, settings],
+];
+
+export interface CheckResult {
+  readonly id: string;
+  readonly title: string;
+  readonly status: "ok" | "warning" | "critical" | "not checked";
+  /** The parts of the check that had no evidence. */
+  readonly skipped: readonly string[];
+}
+
+export interface Diagnosis {
+  readonly status: "ok" | "warning" | "critical" | "unreachable";
+  /** Critical findings come first. */
+  readonly findings: readonly Finding[];
+  readonly checks: readonly CheckResult[];
+}
+
+export function diagnose(evidence: Evidence): Diagnosis {
+  const findings: Finding[] = [];
+  const checks = RULES.map(({ id, title, run }): CheckResult => {
+    const found: Finding[] = [];
+    const skipped: string[] = [];
+    let isExamined = false;
+    run(evidence, {
+      find: (finding) => found.push({ check: id, ...finding }),
+      skip: (reason) => skipped.push(reason),
+      examined: () => {
+        isExamined = true;
+      },
+    });
+    findings.push(...found);
+    return { id, title, status: worst(found) ?? (isExamined ? "ok" : "not checked"), skipped };
+  });
+  findings.sort((a, b) => Number(b.severity === "critical") - Number(a.severity === "critical"));
+  const isUnreachable = evidence.members.length > 0 && reached(evidence).length === 0;
+  return { status: isUnreachable ? "unreachable" : (worst(findings) ?? "ok"), findings, checks };
+}
+
+function worst(findings: readonly Finding[]): Finding["severity"] | undefined {
+  return (
+    findings.find(({ severity }) => severity === "critical")?.severity ?? findings[0]?.severity
+  );
+}

@@ -1,0 +1,133 @@
+/** What a collector has observed. It is plain JSON, and only `writes` contains keys. */
+
+/** Numbers by name; see metrics.ts. A missing name means that the member did not report it. */
+export type Values = { readonly [name: string]: number | undefined };
+
+/** IDs are hexadecimal. */
+export interface ListedMember {
+  readonly id: string;
+  /** Empty until the member has started. */
+  readonly name: string;
+  readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
+  readonly isLearner: boolean;
+}
+
+export interface CertificateEvidence {
+  readonly role: "server" | "peer" | "client" | "CA";
+  readonly subject: string;
+  readonly notBeforeMs: number;
+  readonly notAfterMs: number;
+  /** The host in the peer URL, if the certificate does not cover it. */
+  readonly uncoveredHost: string | null;
+  readonly alternativeNames: string;
+  /** The extended key usages, serverAuth and clientAuth, that the certificate lacks. */
+  readonly missingUsages: readonly string[];
+}
+
+export interface MemberEvidence {
+  readonly name: string;
+  readonly endpoint: string;
+  /** The ID of the member that advertises `endpoint`, if any. */
+  readonly expectedId: string | null;
+  /** The IDs that the endpoint reported. */
+  readonly id: string | null;
+  readonly clusterId: string | null;
+  readonly version: string | null;
+  /** Readings at the start and the end of the window. Null if the member did not respond. */
+  readonly before: Values | null;
+  readonly after: Values | null;
+  /** Why the last status request failed. */
+  readonly error: string | null;
+  /** Why the member was not contacted. */
+  readonly skipped: string | null;
+  readonly members: readonly ListedMember[] | null;
+  /** The bounds of the member's clock minus the collector's. */
+  readonly clockOffsetMs: readonly [min: number, max: number] | null;
+  readonly certificates: readonly CertificateEvidence[];
+  readonly hash: { revision: number; compactRevision: number; hash: number } | null;
+}
+
+export interface WriteCount {
+  /** A key or prefix, as text. */
+  readonly name: string;
+  readonly writes: number;
+  readonly bytes: number;
+}
+
+export interface WriteSample {
+  readonly seconds: number;
+  readonly writes: number;
+  readonly bytes: number;
+  /** The key with the most writes and the prefix with the most bytes. */
+  readonly key: WriteCount | null;
+  readonly prefix: WriteCount | null;
+}
+
+export interface DataDirectoryEvidence {
+  readonly path: string;
+  readonly problem: { kind: "empty" | "corrupt" | "unreadable"; message: string } | null;
+  readonly clusterId: string | null;
+  readonly memberId: string | null;
+  readonly storeBytes: number | null;
+  readonly availableBytes: number | null;
+}
+
+export interface Evidence {
+  readonly nowMs: number;
+  readonly windowSeconds: number;
+  /** Multiplies the thresholds for disk, network and CPU latency. */
+  readonly tolerance: number;
+  readonly memoryLimitBytes: number | null;
+  readonly members: readonly MemberEvidence[];
+  /** Null if no member returned them. */
+  readonly memberList: readonly ListedMember[] | null;
+  readonly alarms: readonly { memberId: string; alarm: string }[] | null;
+  /** A string is the reason why writes could not be sampled. */
+  readonly writes: WriteSample | string;
+  /** The certificates that the collector itself uses. */
+  readonly certificates: readonly CertificateEvidence[];
+  readonly dataDirectory: DataDirectoryEvidence | null;
+}
+
+export function unreachedMember(name: string, endpoint: string): MemberEvidence {
+  return {
+    name,
+    endpoint,
+    expectedId: null,
+    id: null,
+    clusterId: null,
+    version: null,
+    before: null,
+    after: null,
+    error: null,
+    skipped: null,
+    members: null,
+    clockOffsetMs: null,
+    certificates: [],
+    hash: null,
+  };
+}
+
+export function listedMembers(
+  members: readonly {
+    ID: bigint;
+    name: string;
+    peerURLs: readonly string[];
+    clientURLs: readonly string[];
+    isLearner: boolean;
+  }[],
+): ListedMember[] {
+  return members.map(({ ID, name, peerURLs, clientURLs, isLearner }) => ({
+    id: ID.toString(16),
+    name,
+    peerUrls: peerURLs,
+    clientUrls: clientURLs,
+    isLearner,
+  }));
+}
+
+/** Whether a URL or `host:port` names the host of whichever process uses it. */
+export function isLoopback(url: string): boolean {
+  return /^(unixs?:|(\w+:\/\/)?(localhost|127(\.\d+){3}|0\.0\.0\.0|\[::1?\])(:|\/|$))/i.test(url);
+}

@@ -1,0 +1,216 @@
+/** Rules about members that are down, stalled or unable to authenticate each other. */
+
+import type { CertificateEvidence, Evidence, MemberEvidence } from "../evidence/evidence.ts";
+import { isContinuous, type Reached, type Report, type Rule, reached } from "./rule.ts";
+import { clusterCommand, etcdctl, names, replaceCommand, shellWord, timeText } from "./text.ts";
+
+const DAY_MS = 86_400_000;
+const TLS_ERROR = /x509: |tls: |certificate/i;
+
+function checkUnreachable(evidence: Evidence, report: Report, member: MemberEvidence): void {
+  const peers = reached(evidence).filter(({ after }) => after[`link:${member.expectedId}`] === 1);
+  const isConnected = peers.length > 0;
+  report.find({
+    severity: reached(evidence).length === 0 ? "critical" : "warning",
+    summary: `${member.name} does not respond`,
+    evidence: `${member.endpoint}: ${member.error ?? "no response"}.${isConnected ? ` It still has a peer connection to ${names(peers)}.` : ""}`,
+    cause: isConnected
+      ? "The process is frozen, or its client URL cannot be reached from here."
+      : "The process has stopped, its host is down, or the address is wrong.",
+    advice: "Read the member's log and start it again. If its data is lost, replace it.",
+    commands: [
+      "journalctl -u etcd -n 50",
+      "kvorum doctor --data-dir=DATA_DIR",
+      ...(member.expectedId === null ? [] : [replaceCommand(member.name)]),
+    ],
+  });
+}
+
+function checkLeader(evidence: Evidence, report: Report, members: readonly Reached[]): void {
+  const leaderless = members.filter(
+    ({ before, after }) => after["hasLeader"] === 0 && !before?.["hasLeader"],
+  );
+  const voters = (evidence.memberList ?? []).filter(({ isLearner }) => !isLearner);
+  const up = voters.filter(({ id }) => members.some((member) => member.id === id));
+  const quorum = Math.floor(voters.length / 2) + 1;
+  const count =
+    voters.length === 0
+      ? ""
+      : ` ${up.length} of ${voters.length} voters respond, and a quorum is ${quorum}.`;
+  if (
+    members.length > 0 &&
+    members.every(({ after }) => after["hasLeader"] === 0) &&
+    leaderless.length > 0
+  ) {
+    report.find({
+      severity: "critical",
+      summary: "The cluster has no leader",
+      evidence: `No member that responds knows a leader.${count}`,
+      cause:
+        up.length < quorum
+          ? "The quorum is lost, so the cluster serves no writes."
+          : "The voters cannot reach each other.",
+      advice:
+        "Bring the missing voters or their network back. Only if a majority is lost for good, stop all members, restart the most recent one as a new cluster, and join the others with empty data directories.",
+      commands: [
+        clusterCommand(evidence, "member list -w table"),
+        "etcd --force-new-cluster OTHER_FLAGS",
+      ],
+    });
+    return;
+  }
+  for (const member of leaderless) {
+    report.find({
+      severity: "warning",
+      summary: `${member.name} has no leader`,
+      evidence: `It knew no leader during the window, although other members do.${count}`,
+      cause: "It is cut off from the other members, and cannot serve writes or linearizable reads.",
+      advice: "Check its peer connections and its log.",
+      commands: [etcdctl(member, "member list -w table"), "curl -sS -m 5 PEER_URL/version"],
+    });
+  }
+}
+
+function checkProgress(report: Report, member: Reached): void {
+  const [applied, committed] = [member.after["appliedIndex"], member.before?.["committedIndex"]];
+  if (applied === undefined || committed === undefined || !isContinuous(member)) return;
+  if (applied !== member.before!["appliedIndex"] || applied >= committed) return;
+  report.find({
+    severity: "critical",
+    summary: `${member.name} does not apply committed entries`,
+    evidence: `Its applied index stayed at ${applied} during the window, while its commit index was ${committed}.`,
+    cause: "A defragmentation, a very large request or a hung disk blocks it.",
+    advice: "Wait for a running defragmentation. Otherwise check the disk and restart the member.",
+    commands: [etcdctl(member, "endpoint status -w table"), "systemctl restart etcd"],
+  });
+}
+
+export const availability: Rule = {
+  id: "availability",
+  title: "Members and quorum",
+  run(evidence, report) {
+    for (const member of evidence.members) {
+      if (member.skipped !== null) {
+        report.skip(`${member.name}: ${member.skipped}`);
+        continue;
+      }
+      report.examined();
+      if (member.after === null) checkUnreachable(evidence, report, member);
+      else checkProgress(report, member as Reached);
+      if (member.after !== null && member.error !== null)
+        report.skip(`${member.name}: ${member.error}`);
+    }
+    checkLeader(evidence, report, reached(evidence));
+  },
+};
+
+const INSPECT = "openssl x509 -noout -text -in CERTIFICATE_FILE";
+
+function checkCertificate(
+  evidence: Evidence,
+  report: Report,
+  owner: string,
+  certificate: CertificateEvidence,
+  isCutOff: boolean,
+): void {
+  const { role, subject, notAfterMs, notBeforeMs, uncoveredHost, missingUsages } = certificate;
+  const what = `The ${role} certificate of ${owner}`;
+  const date = (ms: number) => new Date(ms).toISOString().replace(".000", "");
+  const remainingMs = notAfterMs - evidence.nowMs;
+  const remedy = {
+    advice:
+      "Issue a new certificate and replace the files. Members read them again without a restart.",
+    commands: [INSPECT],
+  };
+  if (remainingMs < 30 * DAY_MS || notBeforeMs > evidence.nowMs) {
+    const isEarly = notBeforeMs > evidence.nowMs;
+    const state = isEarly
+      ? "is not valid yet"
+      : remainingMs < 0
+        ? "has expired"
+        : `expires in ${timeText(remainingMs / 1000)}`;
+    report.find({
+      ...remedy,
+      severity: isEarly || remainingMs < 0 ? "critical" : "warning",
+      summary: `${what} ${state}`,
+      evidence: `${subject} is valid from ${date(notBeforeMs)} to ${date(notAfterMs)}.`,
+      cause: "Outside that period, new TLS connections fail.",
+    });
+  }
+  // Peers that do not verify each other work with such certificates.
+  if (!isCutOff || role !== "peer" || (uncoveredHost === null && missingUsages.length === 0))
+    return;
+  report.find({
+    ...remedy,
+    severity: "critical",
+    summary: `${what} ${uncoveredHost === null ? `lacks the key usage ${missingUsages.join(" and ")}` : `does not cover ${uncoveredHost}`}`,
+    evidence: `${subject} has the names ${certificate.alternativeNames || "(none)"}, and ${owner} has no connection to some of its peers.`,
+    cause:
+      "A peer certificate must name the host of the peer URL, and allow both serverAuth and clientAuth.",
+  });
+}
+
+function checkClocks(evidence: Evidence, report: Report): void {
+  const clocks = evidence.members.flatMap(({ name, clockOffsetMs }) =>
+    clockOffsetMs === null ? [] : { name, min: clockOffsetMs[0], max: clockOffsetMs[1] },
+  );
+  if (clocks.length < 2) return;
+  report.examined();
+  const ahead = clocks.reduce((a, b) => (b.min > a.min ? b : a));
+  const behind = clocks.reduce((a, b) => (b.max < a.max ? b : a));
+  if (ahead.min - behind.max <= 1000) return;
+  report.find({
+    severity: "warning",
+    summary: "The clocks of the members differ",
+    evidence: `${ahead.name} is at least ${timeText((ahead.min - behind.max) / 1000)} ahead of ${behind.name}.`,
+    cause:
+      "Time synchronization is off or failing. This affects certificates, signed tokens and the TTLs of v2 keys.",
+    advice: "Enable NTP on every host.",
+    commands: ["timedatectl set-ntp true"],
+  });
+}
+
+export const certificates: Rule = {
+  id: "certificates",
+  title: "Certificates and clocks",
+  run(evidence, report) {
+    for (const certificate of evidence.certificates) {
+      checkCertificate(evidence, report, "this client", certificate, false);
+    }
+    for (const member of evidence.members) {
+      const isCutOff = (evidence.memberList ?? []).some(
+        ({ id }) => id !== member.id && !member.after?.[`link:${id}`],
+      );
+      if (member.clockOffsetMs !== null || member.certificates.length > 0) report.examined();
+      for (const certificate of member.certificates) {
+        checkCertificate(evidence, report, member.name, certificate, isCutOff);
+      }
+      if (member.after !== null || !TLS_ERROR.test(member.error ?? "")) continue;
+      report.find({
+        severity: "critical",
+        summary: `TLS to ${member.name} fails`,
+        evidence: `${member.error}.`,
+        cause: tlsCause(member.error!),
+        advice: "Correct --cacert, --cert and --key, or reissue the certificate.",
+        commands: [
+          `openssl s_client -showcerts -connect ${shellWord(member.endpoint.replace(/^\w+:\/\//, ""))}`,
+        ],
+      });
+    }
+    checkClocks(evidence, report);
+  },
+};
+
+function tlsCause(error: string): string {
+  if (/unknown authority/.test(error))
+    return "The CA in --cacert did not issue the member's certificate, or an intermediate certificate is missing.";
+  if (/valid for|SANs|not valid for any names|Common Name/.test(error))
+    return "The member's certificate does not name the host that clients connect to.";
+  if (/key usage/.test(error))
+    return "The member's certificate lacks the extended key usage serverAuth.";
+  if (/x509: .*expired/.test(error))
+    return "The member's certificate has expired, or a clock is wrong.";
+  if (/remote error|alert/.test(error))
+    return "The member rejects the client certificate: it is missing, has expired, comes from another CA, or lacks the key usage clientAuth.";
+  return "The endpoint does not speak TLS, or the two sides have no protocol version or cipher in common.";
+}

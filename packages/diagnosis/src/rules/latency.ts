@@ -1,0 +1,192 @@
+/** Rules about the disk, the network and the CPU. `tolerance` multiplies their thresholds. */
+
+import type { Evidence, Values } from "../evidence/evidence.ts";
+import {
+  eachMember,
+  increase,
+  isContinuous,
+  type Reached,
+  type Report,
+  type Rule,
+  reached,
+} from "./rule.ts";
+import { clusterCommand, nameOf, percent, shellWord, timeText } from "./text.ts";
+
+/** Fewer slow samples are an outlier, and fewer samples in the window are no evidence. */
+const MIN_SAMPLES = 3;
+const DEFAULT_HEARTBEAT_MS = 100;
+
+interface Percentile {
+  readonly seconds: number;
+  readonly text: string;
+}
+
+/** Cumulative counts by upper bound. */
+function bucketsOf(values: Values, name: string, base: Values = {}): [number, number][] {
+  return Object.entries(values)
+    .filter(([key]) => key.startsWith(`${name}:`))
+    .map(([key, count = 0]): [number, number] => [
+      Number(key.slice(name.length + 1).replace("+Inf", "Infinity")),
+      count - (base[key] ?? 0),
+    ])
+    .sort(([a], [b]) => a - b);
+}
+
+/**
+ * The 99th percentile in the window or, if that has too few samples, since the member started. It is
+ * interpolated as in Prometheus, but never decided by fewer than MIN_SAMPLES samples.
+ */
+function percentile(member: Reached, name: string): Percentile | null {
+  const recent = isContinuous(member) ? bucketsOf(member.after, name, member.before!) : [];
+  const isRecent = (recent.at(-1)?.[1] ?? 0) >= MIN_SAMPLES;
+  const buckets = isRecent ? recent : bucketsOf(member.after, name);
+  const count = buckets.at(-1)?.[1] ?? 0;
+  if (count < MIN_SAMPLES) return null;
+  const rank = Math.min(0.99 * count, count - MIN_SAMPLES + 0.5);
+  const index = buckets.findIndex(([, below]) => below >= rank);
+  const [lower, before] = buckets[index - 1] ?? [0, 0];
+  const [upper, through] = buckets[index]!;
+  const share = (rank - before) / (through - before);
+  const seconds = Number.isFinite(upper) ? lower + (upper - lower) * share : lower;
+  const period = isRecent ? "in the window" : "since the member started";
+  return { seconds, text: `${timeText(seconds)} (${count} samples ${period})` };
+}
+
+const DISK_LIMITS = [
+  { name: "fsync", what: "WAL fsync", warning: 0.01, critical: 0.5 },
+  { name: "commit", what: "store commit", warning: 0.025, critical: 0.25 },
+] as const;
+
+function diskLatencies({ tolerance }: Evidence, member: Reached) {
+  return DISK_LIMITS.flatMap((limit) => {
+    const p99 = percentile(member, limit.name);
+    if (p99 === null) return [];
+    return {
+      isSlow: p99.seconds > limit.warning * tolerance,
+      isCritical: p99.seconds > limit.critical * tolerance,
+      text: `p99 of ${limit.what} is ${p99.text}, and should be under ${timeText(limit.warning * tolerance)}.`,
+    };
+  });
+}
+
+function hasSlowDisk(evidence: Evidence, member: Reached): boolean {
+  return diskLatencies(evidence, member).some(({ isSlow }) => isSlow);
+}
+
+export const slowDisk: Rule = {
+  id: "disk",
+  title: "Disk latency",
+  run(evidence, report) {
+    for (const member of reached(evidence)) {
+      const latencies = diskLatencies(evidence, member);
+      if (latencies.length === 0) report.skip(`${member.name}: too few samples`);
+      else report.examined();
+      const slow = latencies.filter(({ isSlow }) => isSlow);
+      if (slow.length === 0) continue;
+      report.find({
+        severity: slow.some(({ isCritical }) => isCritical) ? "critical" : "warning",
+        summary: `The disk of ${member.name} is slow`,
+        evidence: slow.map(({ text }) => text).join(" "),
+        cause:
+          "The disk is shared with other work, is throttled, or is a network or spinning disk. A host without idle CPU has the same effect.",
+        advice:
+          "Find what else uses the disk. Give the member priority, or move its WAL to a dedicated SSD with --wal-dir.",
+        commands: ["iostat -x 1", "ionice -c2 -n0 -p MEMBER_PID"],
+      });
+    }
+  },
+};
+
+function checkLinks(evidence: Evidence, report: Report, member: Reached): void {
+  const heartbeatMs = member.after["setting:heartbeat-interval"] ?? DEFAULT_HEARTBEAT_MS;
+  for (const peer of reached(evidence)) {
+    const listed = evidence.memberList?.find(({ id }) => id === peer.id);
+    if (listed === undefined || peer.id === member.id || peer.clusterId !== member.clusterId)
+      continue;
+    const link = `link:${listed.id}`;
+    const isDown =
+      isContinuous(member) && isContinuous(peer) && !member.before![link] && !member.after[link];
+    const failures = increase(member, `sendFailures:${listed.id}`);
+    const probe = `curl -sS -m 5 ${shellWord(`${listed.peerUrls[0]}/version`)}`;
+    if (isDown || (failures >= MIN_SAMPLES * evidence.tolerance && isContinuous(peer))) {
+      const isOneWay = peer.after[`link:${member.id}`] === 1;
+      report.find({
+        severity: "warning",
+        summary: `${member.name} ${isDown ? "is not connected" : "fails to send messages"} to ${peer.name}`,
+        evidence: `Both members respond. ${member.name} failed to send ${failures} messages in the window.${isDown && isOneWay ? ` ${peer.name} reports a connection, so the link works only one way.` : ""}`,
+        cause: "A firewall, a wrong peer URL, a rejected peer certificate, or packet loss.",
+        advice: `Check the peer URL from the host of ${member.name}, and the log of both members for TLS errors.`,
+        commands: [probe],
+      });
+    }
+    const rtt = percentile(member, `rtt:${listed.id}`);
+    if (rtt === null || rtt.seconds * 1000 <= 0.8 * heartbeatMs * evidence.tolerance) continue;
+    const suggestedMs = Math.ceil(rtt.seconds * 15) * 100;
+    report.find({
+      severity: "warning",
+      summary: `The network from ${member.name} to ${nameOf(evidence, listed.id)} is slow`,
+      evidence: `p99 of the round-trip time is ${rtt.text}, and the heartbeat interval is ${heartbeatMs} ms.`,
+      cause: "The members are far apart, or the link or one of the hosts is overloaded.",
+      advice: "If the distance is intended, restart every member with longer timeouts.",
+      commands: [
+        probe,
+        `etcd --heartbeat-interval=${suggestedMs} --election-timeout=${10 * suggestedMs} OTHER_FLAGS`,
+      ],
+    });
+  }
+}
+
+export const network: Rule = {
+  id: "network",
+  title: "Network between members",
+  run(evidence, report) {
+    eachMember(evidence, report, ["leaderChanges"], (member) =>
+      checkLinks(evidence, report, member),
+    );
+    const members = reached(evidence);
+    const changes = Math.max(0, ...members.map((member) => increase(member, "leaderChanges")));
+    if (changes < 2 || members.some((member) => hasSlowDisk(evidence, member))) return;
+    report.find({
+      severity: "warning",
+      summary: "The leader changes repeatedly",
+      evidence: `There were ${changes} leader changes in ${timeText(evidence.windowSeconds)}, and the disks are fast.`,
+      cause: "Heartbeats are lost or delayed on the network.",
+      advice:
+        "Look for packet loss between the members. If it cannot be fixed, raise --election-timeout on all of them.",
+      commands: [
+        clusterCommand(evidence, "endpoint status --cluster -w table"),
+        "mtr --report PEER_HOST",
+      ],
+    });
+  },
+};
+
+/** The share of the window that a member may spend waiting for a CPU. */
+const MAX_STARVED_SHARE = 0.1;
+
+export const cpu: Rule = {
+  id: "cpu",
+  title: "CPU",
+  run(evidence, report) {
+    eachMember(evidence, report, ["lateHeartbeats"], (member) => {
+      const starvedShare = increase(member, "starvedSeconds") / evidence.windowSeconds;
+      const [late, slow] = [increase(member, "lateHeartbeats"), increase(member, "slowApplies")];
+      const isStarved = starvedShare > MAX_STARVED_SHARE * evidence.tolerance;
+      const isLate =
+        late + slow >= MIN_SAMPLES * evidence.tolerance && !hasSlowDisk(evidence, member);
+      if (!isStarved && !isLate) return;
+      report.find({
+        severity: "warning",
+        summary: `${member.name} is starved of CPU`,
+        evidence: isStarved
+          ? `It waited for a CPU during ${percent(Math.min(1, starvedShare))} of the window.`
+          : `It had ${late} late heartbeats and ${slow} slow applies in the window, and its disk is fast.`,
+        cause:
+          "Other processes use the host's CPUs, a container's CPU limit throttles the member, or its requests are expensive.",
+        advice:
+          "Remove the CPU limit or move the other work. Until then, raise the member's priority.",
+        commands: ["top -o %CPU", "renice -n -10 -p MEMBER_PID"],
+      });
+    });
+  },
+};

@@ -1,0 +1,19 @@
+import { type Extension, flag } from "@kvorum/server/extension";
+import { GROUP, isPlainApiEnabled, flags as plainApiFlags } from "../plain-api/flags.ts";
+
+// biome-ignore format: one line per flag
+const flags = {
+  ...plainApiFlags,
+  "enable-diagnosis": flag(GROUP, "boolean", false, "Let administrators measure the history of keys ('kvorum usage') and run doctor from the console. On by default if the plain HTTP API is on."),
+};
+
+/** The member's side of `kvorum usage` and of the console's doctor. See docs/diagnosis.md. */
+export const diagnosis: Extension<typeof flags> = {
+  name: "diagnosis",
+  flags,
+  isEnabled: (settings) =>
+    settings.isSet("enable-diagnosis")
+      ? settings.flags["enable-diagnosis"]
+      : isPlainApiEnabled(settings),
+  load: () => import("./start.ts"),
+};

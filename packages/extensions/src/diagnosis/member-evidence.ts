@@ -1,0 +1,100 @@
+/** Collects doctor's evidence inside a member. It reaches other members only through the peer port. */
+
+import { pause } from "@kvorum/client";
+import {
+  type Evidence,
+  listedMembers,
+  type MemberEvidence,
+  readMetrics,
+  sampleWrites,
+  unreachedMember,
+  type Values,
+} from "@kvorum/diagnosis";
+import type { Etcd } from "@kvorum/library";
+import type { ExtensionHost, MemberReport } from "@kvorum/server/extension";
+
+/** Limits how often status requests make this member render its metrics. */
+const READING_TTL_MS = 500;
+
+/** Returns the function that produces this member's section of the cluster status. */
+export function statusSection(host: ExtensionHost): () => object {
+  let cached = { atMs: Number.NEGATIVE_INFINITY, values: {} as Values };
+  return () => {
+    const nowMs = host.clock.monotonicMs();
+    if (nowMs - cached.atMs > READING_TTL_MS) {
+      cached = { atMs: nowMs, values: readMetrics(host.metrics.expose()).values };
+    }
+    return { ...cached.values, wallMs: host.clock.wallMs() };
+  };
+}
+
+export async function collectEvidence(
+  host: ExtensionHost,
+  etcd: Etcd,
+  options: { windowMs: number; signal: AbortSignal },
+): Promise<Evidence> {
+  const { clock, replica } = host;
+  const first = await host.clusterStatus();
+  const startedMs = clock.monotonicMs();
+  const sampling = new AbortController();
+  const sample = sampleWrites(etcd.client, sampling.signal);
+  await pause(options.windowMs, options.signal, host.timers);
+  sampling.abort();
+  const writes = await sample;
+  const windowSeconds = (clock.monotonicMs() - startedMs) / 1000;
+  const sentMs = clock.wallMs();
+  const second = await host.clusterStatus();
+  const nowMs = clock.wallMs();
+  const members = second.map((report): MemberEvidence => {
+    const { ID, name, clientURLs } = report.member;
+    const id = ID.toString(16);
+    const member = { ...unreachedMember(name || id, clientURLs[0] ?? ""), expectedId: id };
+    if (name === "") return { ...member, skipped: "it has not started" };
+    if (report.state === "unreachable") return { ...member, error: report.error };
+    if (report.state === "unsupported") {
+      return { ...member, skipped: "only 'kvorum doctor' can examine a Go member" };
+    }
+    const after = valuesOf(report)!;
+    const wallMs = after["wallMs"];
+    return {
+      ...member,
+      id: report.status.id,
+      version: report.status.version,
+      before: valuesOf(first.find((earlier) => earlier.member.ID === ID)),
+      after,
+      clockOffsetMs: wallMs === undefined ? null : [wallMs - nowMs, wallMs - sentMs],
+    };
+  });
+  return {
+    nowMs,
+    windowSeconds,
+    tolerance: 1,
+    memoryLimitBytes: null,
+    members,
+    memberList: listedMembers(second.map(({ member }) => member)),
+    alarms: replica.alarms().map(({ memberID, alarm }) => ({
+      memberId: memberID.toString(16),
+      alarm: ["NONE", "NOSPACE", "CORRUPT"][alarm] ?? String(alarm),
+    })),
+    writes,
+    certificates: [],
+    dataDirectory: null,
+  };
+}
+
+/** A member without this extension publishes only the basic status. */
+function valuesOf(report: MemberReport | undefined): Values | null {
+  if (report?.state !== "reported") return null;
+  const { status } = report;
+  const section = Object.entries(status.sections["diagnosis"] ?? {});
+  return {
+    ...Object.fromEntries(section.filter(([, value]) => typeof value === "number")),
+    hasLeader: status.leaderId === "0" ? 0 : 1,
+    appliedIndex: status.appliedIndex,
+    committedIndex: status.committedIndex,
+    revision: status.revision,
+    dbBytes: status.dbSizeBytes,
+    dbInUseBytes: status.dbSizeInUseBytes,
+    quotaBytes: status.quotaBytes,
+  };
+}

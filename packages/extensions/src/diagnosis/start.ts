@@ -1,0 +1,100 @@
+import { diagnose, USAGE_CALL, USAGE_LIMITS, type Usage } from "@kvorum/diagnosis";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { clientOfCaller } from "../local-client/local-client.ts";
+import { addApiFeature } from "../plain-api/feature.ts";
+import { duration } from "../plain-api/http/parameters.ts";
+import { jsonReply, jsonResponse, route } from "../plain-api/http/route.ts";
+import { array, object, string } from "../plain-api/routes/schemas.ts";
+import { collectEvidence, statusSection } from "./member-evidence.ts";
+import { scanUsage } from "./usage-scan.ts";
+
+const DEFAULT_WINDOW_MS = 5000;
+/** Each scan reads the whole store, so further requests are rejected. */
+const MAX_SCANS = 2;
+
+const oneOf = (...values: string[]) => ({ type: "string", enum: values });
+const DIAGNOSIS_SCHEMA = object({
+  status: oneOf("ok", "warning", "critical", "unreachable"),
+  findings: array(
+    object({
+      check: string,
+      severity: oneOf("warning", "critical"),
+      summary: string,
+      evidence: string,
+      cause: string,
+      advice: string,
+      commands: array(string),
+    }),
+  ),
+  checks: array(
+    object({
+      id: string,
+      title: string,
+      status: oneOf("ok", "warning", "critical", "not checked"),
+      skipped: array(string),
+    }),
+  ),
+});
+
+export function start(host: ExtensionHost): void {
+  host.publishStatus(statusSection(host));
+  serveUsage(host);
+  const doctor = route({
+    id: "runDoctor",
+    method: "GET",
+    path: "/doctor",
+    summary: "Observe the cluster for a few seconds and report its problems",
+    needsRoot: true,
+    query: {
+      window: duration("How long to observe. Default 5s, at least 1s.", {
+        minMs: 1,
+        maxMs: 60_000,
+      }),
+    },
+    responses: {
+      200: jsonResponse("The findings, and the result of each check.", DIAGNOSIS_SCHEMA),
+    },
+    isLongLived: () => true,
+    async handle({ calls, exchange, query }) {
+      const stop = new AbortController();
+      exchange.onGone(() => stop.abort());
+      const etcd = clientOfCaller(host, calls.caller);
+      // Shutdown closes the client.
+      etcd.client.closing.addEventListener("abort", () => stop.abort());
+      try {
+        const windowMs = Math.max(1000, query.window ?? DEFAULT_WINDOW_MS);
+        const evidence = await collectEvidence(host, etcd, { windowMs, signal: stop.signal });
+        calls.throwIfCanceled();
+        return jsonReply(200, diagnose(evidence));
+      } finally {
+        etcd.close();
+      }
+    },
+  });
+  addApiFeature(host, { name: "doctor", routes: [doctor] });
+}
+
+function serveUsage(host: ExtensionHost): void {
+  let scans = 0;
+  host.serveAdminCall(USAGE_CALL, async (request): Promise<Usage> => {
+    const [depth, top] = (["depth", "top"] as const).map((name) => {
+      const value = (request as Record<string, unknown> | null)?.[name];
+      if (
+        typeof value === "number" &&
+        Number.isInteger(value) &&
+        value >= 1 &&
+        value <= USAGE_LIMITS[name]
+      ) {
+        return value;
+      }
+      throw new Error(`${name} must be an integer from 1 to ${USAGE_LIMITS[name]}`);
+    }) as [number, number];
+    if (scans === MAX_SCANS) throw new Error("other usage scans are running; retry later");
+    scans++;
+    try {
+      return await scanUsage(host, { depth, top });
+    } finally {
+      scans--;
+    }
+  });
+}
