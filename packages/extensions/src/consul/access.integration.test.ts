@@ -1,6 +1,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { get } from "node:https";
+import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { Etcd } from "@kvorum/library";
 import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
@@ -95,6 +96,27 @@ test("writes need the caller's permission", async (t) => {
     "db",
   ]);
   assert.deepEqual((await ok("GET agent/services")).json, {});
+});
+
+test("the audit log names the Consul API, the user and denials", async (t) => {
+  const directory = TemporaryDirectory.create({ name: "consul-audit" });
+  t.after(() => directory.remove());
+  const path = join(directory.path, "audit.log");
+  const { register, send, server } = await startWithAuth(t, [`--audit-log-path=${path}`]);
+  await register({ Name: "web" }, alice);
+  await send("PUT kv/a?token=alice:hunter2");
+  await server.stop();
+  const log = readFileSync(path, "utf8");
+  const records = log.split("\n").filter((line) => line.includes('"api":"consul"'));
+  assert.ok(
+    records.some((line) => /"user":"alice".*services\/web\//.test(line)),
+    log,
+  );
+  assert.ok(
+    records.some((line) => line.includes("PUT /v1/kv/a")),
+    log,
+  );
+  assert.doesNotMatch(log, /hunter2/);
 });
 
 test("the browser rules of the plain API apply", async (t) => {

@@ -14,12 +14,15 @@ export const unsupported = (feature: string): Problem =>
 /** A missing checker is a 500, because Spring Cloud Consul 5 ignores a 4xx response to a registration. */
 const catalogStatuses = { Invalid: 400, NotFound: 404, Conflict: 409, NoChecker: 500 } as const;
 
-/** Returns null for an unexpected error. Clients match the first words of the 403 and 500 messages. */
-export function describeError(error: unknown): { status: number; message: string } | null {
-  if (isCatalogError(error)) return { status: catalogStatuses[error.code], message: error.message };
-  const problem =
-    error instanceof ClientError ? problemOfCall(error.status, error.description, "write") : error;
-  if (!(problem instanceof Problem)) return null;
+/** Returns null for an unexpected error. */
+export function toProblem(error: unknown): Problem | null {
+  if (isCatalogError(error)) return httpError(catalogStatuses[error.code], error.message);
+  if (error instanceof ClientError) return problemOfCall(error.status, error.description, "write");
+  return error instanceof Problem ? error : null;
+}
+
+/** Clients match the first words of the 403 and 500 messages. */
+export function describe(problem: Problem): { status: number; message: string } {
   switch (problem.code) {
     case "UserEmpty":
       return {

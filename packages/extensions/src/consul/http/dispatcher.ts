@@ -2,12 +2,13 @@
 
 import { type CatalogView, parseAddress } from "@kvorum/catalog";
 import { BodyReading, type ExtensionHost, type HttpExchange } from "@kvorum/server/extension";
-import { Calls } from "../../plain-api/data/calls.ts";
+import { type Caller, Calls } from "../../plain-api/data/calls.ts";
 import { BrowserGuard, setSafetyHeaders } from "../../plain-api/http/browser-guard.ts";
+import { auditProblem } from "../../plain-api/http/denials.ts";
 import { OutputBudget, ResponseOutput } from "../../plain-api/http/output.ts";
 import { percentDecode } from "../../plain-api/http/parameters.ts";
 import { Problem } from "../../plain-api/problems.ts";
-import { describeError, httpError, unsupported } from "../errors.ts";
+import { describe, httpError, toProblem, unsupported } from "../errors.ts";
 import { MAX_UNSENT_BYTES } from "../limits.ts";
 import { Query } from "./query.ts";
 import type { Reply, Route } from "./route.ts";
@@ -22,6 +23,11 @@ export interface DispatcherOptions {
   readonly routes: readonly Route[];
   readonly view: CatalogView;
   readonly onResponse: (status: number) => void;
+}
+
+/** Filled in once the request is authenticated, so that a later denial can name the user. */
+interface Sender {
+  caller: Caller | null;
 }
 
 export class Dispatcher {
@@ -45,17 +51,20 @@ export class Dispatcher {
     // Consul redirects a path with repeated slashes to the one without.
     const path = /^(?:\w+:\/\/[^/]*)?([^?#]*)/.exec(exchange.target)![1]!.replace(/\/+/g, "/");
     const query = new Query(queryString);
+    const sender: Sender = { caller: null };
     let reply: Reply;
     try {
       this.#checkBrowser(exchange);
       reply =
         exchange.method === "OPTIONS"
           ? { status: 204, body: "" }
-          : await this.#serve(exchange, path, query);
+          : await this.#serve(exchange, path, query, sender);
     } catch (error) {
-      const failure = describeError(error);
-      if (failure === null) throw error;
-      if (error instanceof Problem && error.code === "Canceled") return;
+      const problem = toProblem(error);
+      if (problem === null) throw error;
+      if (problem.code === "Canceled") return;
+      await auditProblem(this.#host, exchange, problem, sender.caller, "consul");
+      const failure = describe(problem);
       // Some clients discard error responses. The query is omitted, because it may hold a token.
       this.#host.log.warn("rejected a request", {
         request: `${exchange.method} ${path}`.slice(0, MAX_LOGGED_LENGTH),
@@ -81,7 +90,7 @@ export class Dispatcher {
     );
   }
 
-  async #serve(exchange: HttpExchange, path: string, query: Query): Promise<Reply> {
+  async #serve(exchange: HttpExchange, path: string, query: Query, sender: Sender): Promise<Reply> {
     const host = this.#host;
     const route = this.#findRoute(exchange, path);
     query.rejectOthers(route.parameters ?? []);
@@ -97,6 +106,7 @@ export class Dispatcher {
         ? NO_BODY
         : await this.#readBody(exchange, route.maxBodyBytes);
     const caller = await identify(host, exchange, query);
+    sender.caller = caller;
     const calls = new Calls(host, caller);
     const abort = new AbortController();
     const cancel = (code: "Canceled" | "Stopped"): void => {

@@ -9,15 +9,14 @@ import {
 } from "../../plain-api/http/credentials.ts";
 import type { Query } from "./query.ts";
 
-/** The caller has no identity if auth is off or there are no credentials. @throws Problem for wrong ones. */
+/** Tokens are ignored while auth is off, as in Consul. @throws Problem for a wrong token. */
 export async function identify(
   host: ExtensionHost,
   exchange: HttpExchange,
   query: Query,
 ): Promise<Caller> {
   const origin = originOf(exchange);
-  if (!host.replica.isAuthEnabled) return origin;
-  const token = tokenOf(exchange, query);
+  const token = host.replica.isAuthEnabled ? tokenOf(exchange, query) : "";
   if (token === "") return { ...origin, identity: certificateIdentity(host, exchange) };
   const { identity } = await verifyUserPassword(host, exchange, token);
   return { ...origin, identity };

@@ -55,7 +55,10 @@ export class CatalogReader {
         const datacenter = this.#datacenter(name);
         if (datacenter === null) throw httpError(500, "No path to datacenter");
         const version = this.#version(datacenter, query, authRevision);
-        const render = () => this.#host.runSliced(query.render(presenter, datacenter.services));
+        const render = () =>
+          request.budget.withPageSlot(() =>
+            this.#host.runSliced(query.render(presenter, datacenter.services)),
+          );
         return { ...version, ...(await this.#cache.get(key, version, render)) };
       },
       changed: ({ tag }, signal) =>

@@ -101,9 +101,11 @@ async function nextChange(
     watchMethod.encode({ createRequest: { ...toRequest(interval), startRevision: after + 1 } }),
   );
   try {
-    for await (const { canceled, events } of calls.responses(stream, watchMethod.decode)) {
-      if (canceled || events.length > 0) return;
+    for await (const response of calls.responses(stream, watchMethod.decode)) {
+      if (response.events.length > 0 || response.compactRevision !== 0) return;
+      if (response.canceled) throw new Problem("Unavailable", response.cancelReason);
     }
+    throw new Problem("Stopped");
   } catch (error) {
     if (!signal.aborted) throw error;
   } finally {

@@ -11,10 +11,11 @@ export async function auditProblem(
   exchange: HttpExchange,
   { status: httpStatus, options }: Problem,
   caller: Caller | null,
+  api = "plain-api",
 ): Promise<void> {
   if ((httpStatus !== 401 && httpStatus !== 403) || options.isFromCall === true) return;
   const principal = caller === null ? undefined : await principalOf(host, caller);
-  reportDenial(host, { api: "plain-api", exchange, httpStatus, principal });
+  reportDenial(host, { api, exchange, httpStatus, principal });
 }
 
 async function principalOf(host: ExtensionHost, caller: Caller): Promise<Principal | undefined> {
