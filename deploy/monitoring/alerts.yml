@@ -200,3 +200,12 @@ groups:
           severity: warning
         annotations:
           summary: "An imported data center of {{ $labels.job }} is unavailable for failover. Check kvorum agent."
+  - name: kvorum-dns
+    rules:
+      - alert: KvorumDnsFailing
+        expr: sum without (protocol) (rate(kvorum_dns_responses_total{rcode="SERVFAIL"}[2m])) > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "DNS on {{ $labels.instance }} responds with SERVFAIL. It lacks a leader, or an import has lapsed."

@@ -11,7 +11,7 @@ export interface ConsulProcess {
 }
 
 /** Its node is named `127.0.0.1`, like the node of a local client of Kvorum's Consul API. */
-export async function startConsul(extraHcl = ""): Promise<ConsulProcess> {
+export async function startConsul(): Promise<ConsulProcess> {
   const [http, dns, server, serf] = await freePorts(4);
   const ports = `ports { http = ${http} dns = ${dns} server = ${server} serf_lan = ${serf} serf_wan = -1 grpc = -1 }`;
   const process = new PeerProcess("consul", [
@@ -23,7 +23,7 @@ export async function startConsul(extraHcl = ""): Promise<ConsulProcess> {
       "-client=127.0.0.1",
       "-log-level=err",
     ],
-    `-hcl=disable_update_check = true connect { enabled = false } ${ports} ${extraHcl}`,
+    `-hcl=disable_update_check = true connect { enabled = false } ${ports}`,
   ]);
   const url = `http://127.0.0.1:${http}`;
   try {

@@ -4,7 +4,8 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { setTimeout as delay } from "node:timers/promises";
 
 const POLL_INTERVAL_MS = 50;
-const WAIT_TIMEOUT_MS = 120_000;
+/** Long enough for a JVM to start on a busy host. */
+const WAIT_TIMEOUT_MS = 300_000;
 const MAX_OUTPUT_LENGTH = 16_384;
 
 export class PeerProcess {
@@ -38,7 +39,7 @@ export class PeerProcess {
 
   /**
    * Calls `attempt` until it returns without throwing, and returns its result.
-   * @throws Error with the process's output and the last failure, if it exits or two minutes pass.
+   * @throws Error with the process's output and the last failure, if it exits or five minutes pass.
    */
   async eventually<Result>(attempt: () => Promise<Result>): Promise<Result> {
     const deadlineMs = performance.now() + WAIT_TIMEOUT_MS;

@@ -59,6 +59,8 @@ for (const [page, expected] of [
   ["docs/audit.md", /"method":"DeleteRange","verb":"write","key":"app\/"/],
   ["docs/diagnosis.md", /^\/app\/config\/ +1 .* 1 of 1 members responded/ms],
   ["docs/concepts.md", /\nblue\nSUCCESS\n.*"Count" : 0\n$/s],
+  ["docs/consul.md", /"Port": 8080,.*"Status": "passing",.*consul\/app\/color\nblue\n$/s],
+  ["docs/dns.md", /\n1 1 80 0a000007\.addr\.dc1\.kvorum\.internal\.\n$/],
   ["docs/maintenance.md", /^OK\ncompacted revision 2\nFinished defragmenting/],
   ["docs/migration.md", /^OK\n/],
   ["docs/monitoring.md", /etcd_server_has_leader 1\nok\n$/],
@@ -68,7 +70,8 @@ for (const [page, expected] of [
   ],
   ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\n$/],
 ] as const) {
-  test(`the commands in ${page} work`, { skip }, () => {
+  const needs = page === "docs/dns.md" ? ["dig"] : [];
+  test(`the commands in ${page} work`, { skip: skip || skipWithout(...needs) }, () => {
     assert.match(runPage({ page, before: "ip link set lo up" }), expected);
   });
 }

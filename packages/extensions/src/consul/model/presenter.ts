@@ -187,9 +187,15 @@ function maintenance(CheckID: string, subject: "Node" | "Service", reason: strin
   };
 }
 
-function withDefaults(Node: string, fields: CheckFields): ConsulCheck {
+function withDefaults(
+  Node: string,
+  { CheckID, Name, Status, ...fields }: CheckFields,
+): ConsulCheck {
   return {
     Node,
+    CheckID,
+    Name,
+    Status,
     Notes: "",
     Output: "",
     ServiceID: "",
