@@ -1,6 +1,7 @@
 /** The scenarios in the order in which they run. */
 
 import { clientLibrariesScenario } from "./client-libraries.ts";
+import { dnsScenarios } from "./dns.ts";
 import { failoverScenario } from "./failover.ts";
 import { callerScenarios } from "./first-callers.ts";
 import { growthScenario } from "./growth.ts";
@@ -22,6 +23,7 @@ export const allScenarios: readonly Scenario[] = [
   clientLibrariesScenario,
   ...largeReadScenarios,
   longWorkScenario,
+  ...dnsScenarios,
   growthScenario,
   ...plainApiScenarios,
   tlsStormScenario,
