@@ -131,10 +131,10 @@ const codesByText = new Map(
 /** Converts the status of a failed gRPC call. A read never has an effect, whatever its error. */
 export function problemOfCall(status: number, message: string, kind: "read" | "write"): Problem {
   const code = codesByText.get(message);
-  if (code === undefined)
-    return new Problem(fallbackCodes[status] ?? "Unavailable", message, { isFromCall: true });
-  const outcome = kind === "read" ? "did not happen" : errorTable[code].outcome;
-  return new Problem(code, message, { outcome, isFromCall: true });
+  const known = code ?? fallbackCodes[status];
+  const ofWrite = code ? errorTable[code].outcome : known ? "did not happen" : "may have happened";
+  const outcome = kind === "read" ? "did not happen" : ofWrite;
+  return new Problem(known ?? "Unavailable", message, { outcome, isFromCall: true });
 }
 
 /** For errors that are not in the table, such as a rejection by an interceptor. */
@@ -142,6 +142,7 @@ const fallbackCodes: { readonly [status: number]: ProblemCode } = {
   [GrpcStatus.InvalidArgument]: "BadRequest",
   [GrpcStatus.PermissionDenied]: "PermissionDenied",
   [GrpcStatus.ResourceExhausted]: "TooManyRequests",
+  [GrpcStatus.Unavailable]: "Unavailable",
 };
 
 const httpStatuses: { readonly [grpcStatus: number]: number } = {

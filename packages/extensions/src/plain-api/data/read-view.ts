@@ -4,6 +4,7 @@
  */
 
 import { kv } from "@kvorum/client";
+import { errorTable } from "@kvorum/proto";
 import { isProblem, Problem } from "../problems.ts";
 import type { Calls } from "./calls.ts";
 import { type Interval, intersect, ofRequest, toRequest, union } from "./ranges.ts";
@@ -19,8 +20,6 @@ export interface Consistency {
 
 export interface ReadView {
   readonly revision: number;
-  /** The number of keys in the intervals. */
-  readonly count: number;
 }
 
 /** Returns whether the read is serializable. @throws Problem TooStale */
@@ -30,23 +29,43 @@ export function isStaleRead({ host }: Calls, { stale, maxStale }: Consistency): 
   throw new Problem("TooStale", `no contact with a leader in the last ${maxStale / 1000} s`);
 }
 
-/** @throws Problem */
+/**
+ * The Range calls use the current revision, at which the index counts whole leaves. At an older
+ * revision it would visit each key of every leaf that has changed since. @throws Problem
+ */
 export async function openView(
   calls: Calls,
   intervals: readonly Interval[],
   consistency: Consistency = {},
 ): Promise<ReadView> {
   let isStale = isStaleRead(calls, consistency);
-  let revision = consistency.revision ?? 0;
-  let count = 0;
   if (intervals.length === 0 && !isStale) await linearize(calls);
   for (const interval of intervals) {
-    const request = { ...toRequest(interval), revision, countOnly: true, serializable: isStale };
-    count += (await calls.call(kv.range, request, { isStale })).count;
-    revision ||= calls.revision;
+    await countOf(calls, interval, 0, isStale);
     isStale = true;
   }
-  return { revision: revision || calls.host.replica.revision, count };
+  const { compactRevision, revision: applied } = calls.host.replica;
+  const current = intervals.length === 0 ? applied : calls.revision;
+  const revision = consistency.revision || current;
+  if (revision > current) throw new Problem("FutureRev", errorTable.FutureRev.text);
+  if (revision < compactRevision) throw new Problem("Compacted", errorTable.Compacted.text);
+  return { revision };
+}
+
+/** Counts the keys of a view. @throws Problem */
+export async function countKeys(
+  calls: Calls,
+  intervals: readonly Interval[],
+  { revision }: ReadView,
+): Promise<number> {
+  let count = 0;
+  for (const interval of intervals) count += await countOf(calls, interval, revision, true);
+  return count;
+}
+
+async function countOf(calls: Calls, interval: Interval, revision: number, isStale: boolean) {
+  const request = { ...toRequest(interval), revision, countOnly: true, serializable: isStale };
+  return (await calls.call(kv.range, request, { isStale })).count;
 }
 
 /** Waits until the local member has applied everything that is committed. @throws Problem */

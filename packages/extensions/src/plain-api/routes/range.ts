@@ -5,7 +5,7 @@ import * as pb from "@kvorum/proto/etcdserverpb";
 import { bytesListField, entryOptions, withLists } from "../data/encoding.ts";
 import { readPage } from "../data/listing.ts";
 import { ALL_KEYS, select, toRequest } from "../data/ranges.ts";
-import { isStaleRead, linearize, openView, permittedParts } from "../data/read-view.ts";
+import { countKeys, isStaleRead, linearize, openView, permittedParts } from "../data/read-view.ts";
 import * as parameter from "../http/parameters.ts";
 import { jsonReply, jsonResponse, route } from "../http/route.ts";
 import { DEFAULT_PAGE_ITEMS, MAX_PAGE_ITEMS } from "../limits.ts";
@@ -67,7 +67,8 @@ export const getRange = route({
     }
     try {
       const consistency = { ...query, revision: cursor ? cursor.revision : query.revision };
-      const { revision, count } = await openView(calls, intervals, consistency);
+      const { revision } = await openView(calls, intervals, consistency);
+      const count = query.count === true ? await countKeys(calls, intervals, { revision }) : null;
       const { delimiter, limit = DEFAULT_PAGE_ITEMS, prefix } = query;
       const grouping = delimiter?.length ? { delimiter, offset: prefix?.length ?? 0 } : undefined;
       const request = { ...entryOptions(query), intervals, revision, start, limit, grouping };
@@ -77,7 +78,7 @@ export const getRange = route({
       const nextCursor = next && encodeCursor(revision, next);
       const members = {
         revision,
-        ...(query.count === true ? { count } : {}),
+        ...(count === null ? {} : { count }),
         cursor: nextCursor,
         ...bytesListField("prefixes", prefixes),
       };
