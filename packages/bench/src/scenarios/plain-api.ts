@@ -114,7 +114,7 @@ const treeScenario: Scenario = {
       ...latencyFigures("gRPC get alone", await gets()),
     ];
     const [during] = await Promise.all([gets(), pages("tree/", folders)]);
-    return [...figures, ...latencyFigures("gRPC get during paging", during)];
+    return [...figures, ...latencyFigures("gRPC get during nonstop paging", during)];
   },
 };
 

@@ -150,7 +150,7 @@ function Figures(props: { cluster: Cluster; local: Member | undefined; stats: St
       <Stat
         label="Keys"
         value={stats ? formatNumber(stats.keys) : "–"}
-        hint={stats && `${formatCount(stats.watchers, "watcher")} here`}
+        hint={stats && `${formatCount(stats.watchers, "local watcher")}`}
       />
       <Stat
         label="Revision"
