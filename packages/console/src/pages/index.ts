@@ -27,6 +27,7 @@ export const pages: readonly PageDefinition[] = [
   { id: "keys", title: "Keys", group: "Data", icon: icons.FolderTree, load: () => import("./keys/page.tsx") },
   { id: "changes", title: "Changes", group: "Data", icon: icons.Radio, load: () => import("./changes/page.tsx") },
   { id: "leases", title: "Leases and locks", group: "Data", icon: icons.Timer, load: () => import("./leases/page.tsx") },
+  { id: "services", title: "Services", group: "Data", icon: icons.Network, load: () => import("./services/page.tsx") },
 
   // Operations
   { id: "maintenance", title: "Maintenance", group: "Operations", icon: icons.Wrench, load: () => import("./maintenance/page.tsx") },

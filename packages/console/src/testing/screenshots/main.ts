@@ -7,6 +7,7 @@ import { repositoryRoot } from "@kvorum/testkit";
 import type { Page } from "playwright-core";
 import { DESKTOP, openTab, PHONE, settled, skipWithoutBrowser } from "../browser.ts";
 import { ConsoleCluster, ROOT } from "../console-cluster.ts";
+import { CATALOG_FLAGS, loadSampleCatalog } from "../sample-catalog.ts";
 import { loadSampleData } from "./sample-data.ts";
 import { type View, views } from "./views.ts";
 
@@ -70,8 +71,9 @@ async function captureVariants(view: View): Promise<void> {
 
 try {
   mkdirSync(folder, { recursive: true });
-  await fixture.start();
+  await fixture.start(CATALOG_FLAGS);
   await loadSampleData(fixture);
+  await loadSampleCatalog(fixture);
   await fixture.enableAuth();
   for (const view of views) {
     if (positionals.length > 0 && !positionals.includes(view.name)) continue;

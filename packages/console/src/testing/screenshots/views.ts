@@ -41,4 +41,8 @@ export const views: readonly View[] = [
   { name: "palette", path: SETTINGS, prepare: openPalette },
   { name: "changes", path: "changes", prepare: (page) => page.getByRole("option").first().waitFor() },
   { name: "change", path: "changes", prepare: (page) => page.getByRole("option", { name: "checkout/settings" }).first().click() },
+  { name: "services", path: "services" },
+  { name: "service", path: "services?service=checkout", inDocs: "light" },
+  { name: "instance", path: "services?service=checkout&id=checkout-2" },
+  { name: "nodes", path: "services?tab=nodes" },
 ];

@@ -1,0 +1,98 @@
+import { Server } from "lucide";
+import { get } from "../../api/client.ts";
+import { useResource } from "../../api/hooks.ts";
+import { canWrite } from "../../api/session.ts";
+import { visible } from "../../text/visible.ts";
+import { Button } from "../../ui/button.tsx";
+import { Card } from "../../ui/layout.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState, Loaded } from "../../ui/states.tsx";
+import { Table } from "../../ui/table.tsx";
+import { type CatalogNode, MAX_ROWS, matches, REFRESH, segment, severity } from "./catalog.ts";
+import { drain, MoreRows, Reasons, resume, StateBadge } from "./parts.tsx";
+
+function reasonsOf(node: CatalogNode): string[] {
+  const failing = node.checks
+    .filter(({ state }) => state !== "passing")
+    .map(({ id, state, reason }) => `check ${id} is ${state}: ${reason}`);
+  return node.drain?.reason ? [`drained: ${node.drain.reason}`, ...failing] : failing;
+}
+
+export function NodeList({ filter }: { filter: string }) {
+  const nodes = useResource(
+    (signal) => get<{ nodes: CatalogNode[] }>("nodes", { stale: true }, signal),
+    [],
+    REFRESH,
+  );
+  const name = (node: CatalogNode) => (
+    <>
+      <SafeText text={node.name} />
+      <Reasons reasons={reasonsOf(node)} />
+    </>
+  );
+  const action = (node: CatalogNode) => {
+    if (!canWrite(`kvorum/catalog/nodes/${node.name}/drain`)) return null;
+    const path = `nodes/${segment(node.name)}`;
+    const target = {
+      path,
+      name: node.name,
+      effect: "the instances on this node",
+      onDone: nodes.reload,
+    };
+    const [verb, run] =
+      node.drain === null ? (["Drain", drain] as const) : (["Resume", resume] as const);
+    return (
+      <Button isSmall label={`${verb} ${visible(node.name)}`} onClick={() => run(target)}>
+        {verb}
+      </Button>
+    );
+  };
+  const table = (all: readonly CatalogNode[]) => {
+    const rows = all
+      .filter((node) => matches(filter, [node.name, node.address]))
+      .toSorted((a, b) => severity(a) - severity(b));
+    const empty = (
+      <EmptyState
+        icon={Server}
+        title={all.length > 0 ? "No node matches the filter" : "No nodes yet"}
+      >
+        A host appears here if it runs <code>kvorum agent</code>, or if an instance names it.
+      </EmptyState>
+    );
+    return (
+      <>
+        <Card>
+          <Table<CatalogNode>
+            label="Nodes"
+            rows={rows.slice(0, MAX_ROWS)}
+            rowKey={(node) => node.name}
+            empty={empty}
+            columns={[
+              { header: "Node", cell: name, sortBy: (node) => node.name },
+              { header: "State", cell: (node) => <StateBadge {...node} />, sortBy: severity },
+              {
+                header: "Address",
+                cell: (node) => <SafeText text={node.address} />,
+                isSecondary: true,
+              },
+              {
+                header: "Agent",
+                cell: (node) => (node.hasAgent ? "Running" : "None"),
+                isSecondary: true,
+              },
+              {
+                header: "Instances",
+                cell: (node) => node.instances,
+                align: "right",
+                isSecondary: true,
+              },
+              { header: "Actions", cell: action, isActions: true },
+            ]}
+          />
+        </Card>
+        <MoreRows count={rows.length} />
+      </>
+    );
+  };
+  return <Loaded resource={nodes}>{(data) => table(data.nodes)}</Loaded>;
+}

@@ -1,0 +1,101 @@
+/** The service catalog. It reads the member's own copy, so it keeps working without a quorum. */
+
+import { Network } from "lucide";
+import { get } from "../../api/client.ts";
+import { useResource } from "../../api/hooks.ts";
+import { me } from "../../api/session.ts";
+import { route, setParams } from "../../navigation/router.ts";
+import { SearchField, SelectField } from "../../ui/fields.tsx";
+import { Card, PageHeader } from "../../ui/layout.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
+import { Tabs } from "../../ui/tabs.tsx";
+import { REFRESH, type ServiceList as Services } from "./catalog.ts";
+import { NodeList } from "./node-list.tsx";
+import { ServiceList } from "./service-list.tsx";
+import { ServiceView } from "./service-view.tsx";
+import "./services.css";
+
+const DESCRIPTION = "Registered instances, their health, and whether clients can find them.";
+
+export function Page() {
+  const { service } = route.value.params;
+  if (me().features.includes("catalog"))
+    return service === undefined ? <Overview /> : <ServiceView service={service} />;
+  return (
+    <>
+      <PageHeader title="Services" description={DESCRIPTION} />
+      <Card>
+        <EmptyState icon={Network} title="The service catalog is off">
+          Start this member with <code>--enable-catalog</code> to run health checks and see services
+          here.
+        </EmptyState>
+      </Card>
+    </>
+  );
+}
+
+function Overview() {
+  const { datacenter, tab, filter = "" } = route.value.params;
+  const resource = useResource(
+    (signal) => get<Services>("services", { datacenter, stale: true }, signal),
+    [datacenter],
+    REFRESH,
+  );
+  const { datacenters = [], warnings = [], services } = resource.data ?? {};
+  const showsNodes = tab === "nodes" && datacenter === undefined;
+  const options = datacenters
+    .filter(({ available }) => available)
+    .map(({ name, local }) => ({
+      value: local ? "" : name,
+      title: local ? `${name} (local)` : name,
+    }));
+  return (
+    <>
+      <PageHeader
+        title="Services"
+        description={DESCRIPTION}
+        actions={
+          <div class="services-toolbar">
+            {options.length > 1 && (
+              <SelectField
+                label="Data center"
+                options={options}
+                value={datacenter ?? ""}
+                onValue={(value) => setParams({ datacenter: value || undefined })}
+              />
+            )}
+            <SearchField
+              label="Filter"
+              value={filter}
+              onValue={(value) => setParams({ filter: value || undefined })}
+            />
+          </div>
+        }
+      />
+      {warnings.map((warning) => (
+        <Notice key={warning} tone="warning">
+          <SafeText text={warning.charAt(0).toUpperCase() + warning.slice(1)} />
+        </Notice>
+      ))}
+      <Tabs
+        label="Catalog"
+        tabs={[
+          { id: "services", title: "Services", count: services?.length },
+          datacenter === undefined && { id: "nodes", title: "Nodes" },
+        ]}
+        selected={showsNodes ? "nodes" : "services"}
+        onSelect={(id) => setParams({ tab: id === "nodes" ? id : undefined })}
+      />
+      {showsNodes ? (
+        <NodeList filter={filter} />
+      ) : (
+        <Loaded resource={resource}>
+          {(data) => (
+            <ServiceList services={data.services} datacenter={datacenter} filter={filter} />
+          )}
+        </Loaded>
+      )}
+    </>
+  );
+}

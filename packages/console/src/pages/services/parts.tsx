@@ -1,0 +1,131 @@
+/** The components that the views of this page share. */
+
+import { useState } from "preact/hooks";
+import { call } from "../../api/client.ts";
+import { formatDuration, formatNumber } from "../../text/format.ts";
+import { visible } from "../../text/visible.ts";
+import { Badge, type Tone } from "../../ui/badge.tsx";
+import { FormDialog, openDialog } from "../../ui/dialog.tsx";
+import { TextField } from "../../ui/fields.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { Table } from "../../ui/table.tsx";
+import { toast, toastError } from "../../ui/toast.tsx";
+import { type CheckStatus, type Drain, MAX_ROWS, type State } from "./catalog.ts";
+
+export const TONES: Readonly<Record<State | "drained", Tone>> = {
+  passing: "success",
+  warning: "warning",
+  critical: "danger",
+  drained: "neutral",
+};
+
+export function StateBadge({ state, drain = null }: { state: State; drain?: Drain | null }) {
+  const shown = drain === null ? state : "drained";
+  return (
+    <Badge tone={TONES[shown]} hasDot>
+      {shown}
+    </Badge>
+  );
+}
+
+export function Tags({ tags }: { tags: readonly string[] }) {
+  return (
+    <span class="services-badges">
+      {tags.slice(0, 8).map((tag) => (
+        <Badge key={tag}>
+          <SafeText text={tag} maxLength={32} />
+        </Badge>
+      ))}
+      {tags.length > 8 && <span class="muted small">+{tags.length - 8}</span>}
+    </span>
+  );
+}
+
+export function Reasons({ reasons }: { reasons: readonly string[] }) {
+  return (
+    <>
+      {reasons.map((reason) => (
+        <div key={reason} class="services-reason muted small">
+          <SafeText text={reason} />
+        </div>
+      ))}
+    </>
+  );
+}
+
+export function Checks({ checks }: { checks: readonly CheckStatus[] }) {
+  const since = ({ sinceMs }: CheckStatus) =>
+    sinceMs === 0 ? "" : formatDuration(Math.max(1000, Date.now() - sinceMs));
+  return (
+    <Table
+      label="Checks"
+      rows={checks}
+      rowKey={({ id }) => id}
+      columns={[
+        { header: "Check", cell: ({ id }) => <SafeText text={id} /> },
+        { header: "State", cell: ({ state }) => <StateBadge state={state} /> },
+        { header: "For", cell: (check) => <span class="nowrap">{since(check)}</span> },
+        {
+          header: "Result that caused the state",
+          cell: ({ reason }) => <Reasons reasons={[reason]} />,
+        },
+      ]}
+    />
+  );
+}
+
+export function MoreRows({ count }: { count: number }) {
+  if (count <= MAX_ROWS) return null;
+  return (
+    <p class="muted small">
+      Showing {MAX_ROWS} of {formatNumber(count)}, unhealthy ones first. Use the filter to find
+      others.
+    </p>
+  );
+}
+
+export interface Drainable {
+  /** The API path of the instance or node. */
+  readonly path: string;
+  readonly name: string;
+  /** Completes the sentence "Clients stop finding ...". */
+  readonly effect: string;
+  onDone(): void;
+}
+
+export function drain(target: Drainable): void {
+  openDialog((close) => <DrainDialog target={target} onClose={close} />);
+}
+
+function DrainDialog({ target, onClose }: { target: Drainable; onClose(): void }) {
+  const [reason, setReason] = useState("");
+  const action = async () => {
+    await call("PUT", `${target.path}/drain`, { query: { reason } });
+    toast(`Drained ${target.name}`);
+    target.onDone();
+  };
+  return (
+    <FormDialog
+      title={`Drain ${visible(target.name)}`}
+      submitLabel="Drain"
+      action={action}
+      onClose={onClose}
+    >
+      <p>Clients stop finding {target.effect} until you resume it. Checks keep running.</p>
+      <TextField
+        label="Reason"
+        value={reason}
+        onValue={setReason}
+        placeholder="Optional"
+        autofocus
+      />
+    </FormDialog>
+  );
+}
+
+export function resume({ path, name, onDone }: Drainable): void {
+  call("DELETE", `${path}/drain`).then(() => {
+    toast(`Resumed ${name}`);
+    onDone();
+  }, toastError);
+}

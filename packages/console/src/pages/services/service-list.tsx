@@ -1,0 +1,82 @@
+import { Network } from "lucide";
+import { href } from "../../navigation/router.ts";
+import { formatNumber } from "../../text/format.ts";
+import { Badge } from "../../ui/badge.tsx";
+import { Card } from "../../ui/layout.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState } from "../../ui/states.tsx";
+import { Table } from "../../ui/table.tsx";
+import { MAX_ROWS, matches, type Service } from "./catalog.ts";
+import { MoreRows, Reasons, Tags, TONES } from "./parts.tsx";
+
+const STATES = ["passing", "warning", "critical", "drained"] as const;
+
+/** Services without a listed instance come first. */
+function severityOf({ listed, critical, warning }: Service): number {
+  return [listed === 0, critical > 0, warning > 0, true].indexOf(true);
+}
+
+export function ServiceList(props: {
+  services: readonly Service[];
+  datacenter: string | undefined;
+  filter: string;
+}) {
+  const { services, datacenter, filter } = props;
+  const rows = services
+    .filter(({ name, tags }) => matches(filter, [name, ...tags]))
+    .toSorted((a, b) => severityOf(a) - severityOf(b));
+  const name = (service: Service) => (
+    <>
+      <a href={href("services", { service: service.name, datacenter })}>
+        <SafeText text={service.name} />
+      </a>
+      {service.reason !== "" && <Reasons reasons={[service.reason]} />}
+    </>
+  );
+  const health = (service: Service) => (
+    <span class="services-badges">
+      {STATES.filter((state) => service[state] > 0).map((state) => (
+        <Badge key={state} tone={TONES[state]} hasDot>
+          {formatNumber(service[state])} {state}
+        </Badge>
+      ))}
+    </span>
+  );
+  const listed = (service: Service) => (
+    <span class="nowrap">
+      {formatNumber(service.listed)} of {formatNumber(service.instances)}
+    </span>
+  );
+  const empty =
+    services.length > 0 ? (
+      <EmptyState icon={Network} title="No service matches the filter" />
+    ) : (
+      <EmptyState icon={Network} title="No services yet">
+        Register one with <code>kvorum service register web 10.0.0.7:80</code>.
+      </EmptyState>
+    );
+  return (
+    <>
+      <Card>
+        <Table
+          label="Services"
+          rows={rows.slice(0, MAX_ROWS)}
+          rowKey={(service) => service.name}
+          empty={empty}
+          columns={[
+            { header: "Service", cell: name, sortBy: (service) => service.name },
+            { header: "Health", cell: health, sortBy: severityOf },
+            {
+              header: "Listed",
+              cell: listed,
+              sortBy: (service) => service.listed,
+              isSecondary: true,
+            },
+            { header: "Tags", cell: ({ tags }) => <Tags tags={tags} />, isSecondary: true },
+          ]}
+        />
+      </Card>
+      <MoreRows count={rows.length} />
+    </>
+  );
+}

@@ -1,0 +1,186 @@
+/** The instances of one service, and the details of the selected one. */
+
+import { CirclePause, CirclePlay, Network, Trash2 } from "lucide";
+import { call, get } from "../../api/client.ts";
+import { useResource } from "../../api/hooks.ts";
+import { canWritePrefix } from "../../api/session.ts";
+import { href, route, setParams } from "../../navigation/router.ts";
+import { formatCount, formatNumber } from "../../text/format.ts";
+import { visible } from "../../text/visible.ts";
+import { confirmAction, Dialog } from "../../ui/dialog.tsx";
+import { SearchField } from "../../ui/fields.tsx";
+import { Card, Facts, PageHeader } from "../../ui/layout.tsx";
+import { Menu } from "../../ui/menu.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
+import { Table } from "../../ui/table.tsx";
+import { toast } from "../../ui/toast.tsx";
+import {
+  type Instance,
+  instancePath,
+  MAX_ROWS,
+  matches,
+  REFRESH,
+  servicePath,
+  severity,
+} from "./catalog.ts";
+import { Checks, drain, MoreRows, Reasons, resume, StateBadge, Tags } from "./parts.tsx";
+
+export function ServiceView({ service }: { service: string }) {
+  const { datacenter, id, filter = "" } = route.value.params;
+  const resource = useResource(
+    (signal) =>
+      get<{ instances: Instance[] }>(servicePath(service), { datacenter, stale: true }, signal),
+    [service, datacenter],
+    REFRESH,
+  );
+  const instances = resource.data?.instances ?? [];
+  const listed = instances.filter((one) => one.listed).length;
+  const selected = instances.find((one) => one.id === id);
+  const rows = instances
+    .filter((one) => matches(filter, [one.id, one.address, one.node, ...one.tags]))
+    .toSorted((a, b) => severity(a) - severity(b));
+  const title = (
+    <>
+      <a class="services-parent" href={href("services", { datacenter })}>
+        Services
+      </a>{" "}
+      / <SafeText text={service} />
+    </>
+  );
+  const summary = `${formatNumber(listed)} of ${formatCount(instances.length, "instance")} listed`;
+  const name = (instance: Instance) => (
+    <>
+      <a href={href("services", { ...route.value.params, id: instance.id })}>
+        <SafeText text={instance.id} />
+      </a>
+      <Reasons reasons={instance.reasons} />
+    </>
+  );
+  const address = (instance: Instance) => (
+    <span class="mono">
+      <SafeText text={instance.address} />
+    </span>
+  );
+  const isEditable =
+    datacenter === undefined && canWritePrefix(`kvorum/catalog/services/${service}/`);
+  const actions = (instance: Instance) => <Actions instance={instance} onDone={resource.reload} />;
+  const emptyTitle =
+    instances.length > 0 ? "No instance matches the filter" : "This service has no instances";
+  return (
+    <>
+      <PageHeader
+        title={title}
+        description={
+          resource.data && `${summary}${datacenter ? ` in ${visible(datacenter)}` : ""}.`
+        }
+        actions={
+          <SearchField
+            label="Filter instances"
+            value={filter}
+            onValue={(value) => setParams({ filter: value || undefined })}
+          />
+        }
+      />
+      {instances.length > 0 && listed === 0 && (
+        <Notice tone="danger" title="No instance is listed">
+          Clients cannot find this service until an instance passes its checks or is resumed.
+        </Notice>
+      )}
+      <Loaded resource={resource}>
+        {() => (
+          <Card>
+            <Table<Instance>
+              label="Instances"
+              rows={rows.slice(0, MAX_ROWS)}
+              rowKey={(one) => one.id}
+              empty={<EmptyState icon={Network} title={emptyTitle} />}
+              columns={[
+                { header: "Instance", cell: name, sortBy: (one) => one.id },
+                { header: "State", cell: (one) => <StateBadge {...one} />, sortBy: severity },
+                { header: "Listed", cell: (one) => (one.listed ? "Yes" : "No"), isSecondary: true },
+                { header: "Address", cell: address, isSecondary: true },
+                { header: "Node", cell: (one) => <SafeText text={one.node} />, isSecondary: true },
+                { header: "Tags", cell: ({ tags }) => <Tags tags={tags} />, isSecondary: true },
+                isEditable && { header: "Actions", cell: actions, isActions: true },
+              ]}
+            />
+          </Card>
+        )}
+      </Loaded>
+      <MoreRows count={rows.length} />
+      {selected && <Details instance={selected} />}
+    </>
+  );
+}
+
+function Actions({ instance, onDone }: { instance: Instance; onDone(): void }) {
+  const name = `${instance.service}/${instance.id}`;
+  const target = { path: instancePath(instance), name, effect: "this instance", onDone };
+  // `drain` may also be that of the node, which only the Nodes tab can resume.
+  const isDrained = /^drained(:|$)/.test(instance.reasons[0] ?? "");
+  const deregister = () =>
+    confirmAction({
+      title: `Deregister ${visible(name)}`,
+      body: (
+        <p>
+          The instance and its checks are deleted. An agent or an application may register it again.
+        </p>
+      ),
+      confirmLabel: "Deregister",
+      isDanger: true,
+      async action() {
+        await call("DELETE", target.path);
+        toast(`Deregistered ${name}`);
+        onDone();
+      },
+    });
+  return (
+    <Menu
+      label={`Actions for ${visible(instance.id)}`}
+      items={[
+        instance.hasDefinition &&
+          !isDrained && { title: "Drain", icon: CirclePause, run: () => drain(target) },
+        isDrained && { title: "Resume", icon: CirclePlay, run: () => resume(target) },
+        { title: "Deregister", icon: Trash2, isDanger: true, run: deregister },
+      ]}
+    />
+  );
+}
+
+function Details({ instance }: { instance: Instance }) {
+  const { listed, reasons, checks, checker, node, tags } = instance;
+  const metadata = Object.entries(instance.metadata).map(([key, value]) => `${key}=${value}`);
+  return (
+    <Dialog
+      title={<SafeText text={instance.id} />}
+      onClose={() => setParams({ id: undefined })}
+      isWide
+    >
+      {reasons.length > 0 && (
+        <Notice tone="warning" title={listed ? "Listed, with a warning" : "Not listed"}>
+          <Reasons reasons={reasons} />
+        </Notice>
+      )}
+      <Facts
+        items={[
+          ["State", <StateBadge key="state" {...instance} />],
+          ["Address", <SafeText key="address" text={instance.address} />],
+          ["Weight", instance.weight],
+          node !== "" && ["Node", <SafeText key="node" text={node} />],
+          checker !== null && ["Checked by", <SafeText key="checker" text={checker} />],
+          tags.length > 0 && ["Tags", <Tags key="tags" tags={tags} />],
+          metadata.length > 0 && [
+            "Metadata",
+            <SafeText key="metadata" text={metadata.join(", ")} />,
+          ],
+        ]}
+      />
+      {checks.length > 0 ? (
+        <Checks checks={checks} />
+      ) : (
+        <p class="muted">This instance has no checks.</p>
+      )}
+    </Dialog>
+  );
+}
