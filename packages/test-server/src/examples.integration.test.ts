@@ -20,6 +20,7 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
  */
 type Step = RegExp | readonly [number, RegExp | NodeJS.Signals] | "exit" | "repeat" | "dig";
 const START = /^/;
+const CATALOG_FLAGS = { "enable-catalog": true, "health-check-allow": "127.0.0.1" };
 
 const scenarios: Readonly<Record<string, readonly Step[]>> = {
   barriers: [/closed/, /waiting/, [0, "SIGINT"], [1, /is open/], START, /are here\nall have left/],
@@ -42,6 +43,12 @@ const scenarios: Readonly<Record<string, readonly Step[]>> = {
     /lease: 1\n.*release: 0/,
     /working/,
     /held by process \d+/,
+  ],
+  "health-checks": [
+    /serving at/,
+    /web: 127\.0\.0\.1:\d+\n/,
+    [0, "SIGINT"],
+    [1, /\d\nweb: no instances/],
   ],
   heartbeats: [START, /ann is here/, [0, /bob is here/], [1, "SIGINT"], [0, /bob is gone/]],
   "job-dispatch": [START, /restart nginx: done/, "exit"],
@@ -79,7 +86,10 @@ function openTerminal(command: string, endpoint: string) {
 for (const entry of readdirSync(`${root}/examples`, { withFileTypes: true })) {
   if (!entry.isDirectory()) continue;
   test(`the ${entry.name} example works as its header describes`, async (t) => {
-    await using server = await startEtcd();
+    const hasChecks = entry.name === "health-checks";
+    await using server = await startEtcd({ flags: hasChecks ? CATALOG_FLAGS : {} });
+    const checkers = { prefix: "kvorum/catalog/checkers/" };
+    while (hasChecks && (await server.client().count(checkers)) === 0) await sleep(10);
     const source = readFileSync(`${root}/examples/${entry.name}/main.mjs`, "utf8");
     const commands = [...source.matchAll(/^\/\/ +terminal \d: +(.*)$/gm)].map((match) => match[1]!);
     const terminals: ReturnType<typeof openTerminal>[] = [];

@@ -69,6 +69,10 @@ for (const [page, expected] of [
     /\nhello\{"revision":3,.*"changes":\[\{"type":"put","key":"app\/greeting","value":"hi"/s,
   ],
   ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\n$/],
+  [
+    "docs/service-discovery.md",
+    /yes +passing\nweb-1: check http is critical: .*connection refused\n$/,
+  ],
 ] as const) {
   const needs = page === "docs/dns.md" ? ["dig"] : [];
   test(`the commands in ${page} work`, { skip: skip || skipWithout(...needs) }, () => {
