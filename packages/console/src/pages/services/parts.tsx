@@ -66,7 +66,7 @@ export function Checks({ checks }: { checks: readonly CheckStatus[] }) {
         { header: "State", cell: ({ state }) => <StateBadge state={state} /> },
         { header: "For", cell: (check) => <span class="nowrap">{since(check)}</span> },
         {
-          header: "Result that caused the state",
+          header: "Reason",
           cell: ({ reason }) => <Reasons reasons={[reason]} />,
         },
       ]}
