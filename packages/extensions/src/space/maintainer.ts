@@ -6,6 +6,7 @@
 import { kv, type Method, maintenance, pause } from "@kvorum/client";
 import { errorTable, type Init, etcdserverpb as pb } from "@kvorum/proto";
 import type { ExtensionHost } from "@kvorum/server/extension";
+import { scanUsage } from "../diagnosis/usage-scan.ts";
 import { isLocalCallError } from "../local-client/local-channel.ts";
 import { type Clearance, defragClearance } from "./defrag-order.ts";
 import type { Flags } from "./flags.ts";
@@ -102,9 +103,11 @@ export class Maintainer {
       case "none":
         this.#setActivity("idle");
         return CHECK_INTERVAL_MS;
-      case "blocked":
-        this.#block(step.blocker);
+      case "blocked": {
+        const isNew = this.#block(step.blocker);
+        if (isNew && step.blocker === "disarm_limit") await this.#logLargestPrefixes();
         return CHECK_INTERVAL_MS;
+      }
       case "compact":
         return (await this.#compact(step.revision)) ? CHECK_INTERVAL_MS : RETRY_INTERVAL_MS;
       case "disarm":
@@ -201,8 +204,19 @@ export class Maintainer {
     await this.#host.openCall(method.path, { identity: "system" }).unary(method.encode(request));
   }
 
-  #block(blocker: Blocker): void {
-    if (blocker === this.#blocker) return;
+  async #logLargestPrefixes(): Promise<void> {
+    const { prefixes } = await scanUsage(this.#host, { depth: 2, top: 5 });
+    this.#host.log.warn("largest key prefixes", {
+      prefixes: prefixes.map(
+        ({ historyBytes, liveBytes, prefix }) =>
+          `${Buffer.from(prefix, "latin1")}: ${liveBytes} bytes live, ${historyBytes} bytes of history`,
+      ),
+    });
+  }
+
+  /** Returns whether the blocker is new. */
+  #block(blocker: Blocker): boolean {
+    if (blocker === this.#blocker) return false;
     this.#activity = "blocked";
     this.#blocker = blocker;
     this.#host.log.warn("automatic maintenance is blocked", {
@@ -210,6 +224,7 @@ export class Maintainer {
       remedy: remedies[blocker],
       ...this.#sizeFields(),
     });
+    return true;
   }
 
   #setActivity(activity: Exclude<SpaceSection["activity"], "blocked">): void {

@@ -85,7 +85,7 @@ test("history within --auto-space-min-history is kept", async (t) => {
   assert.ok(server.member.store.compactRevision <= 0);
 });
 
-test("after three disarms the alarm stays", async (t) => {
+test("after three disarms the alarm stays, and the largest prefixes are logged", async (t) => {
   const { etcd, output, server, url } = await startTestMember(t, { flags: RECOVERY });
   await etcd.put("uploads/large/a", LARGE);
   await until(() => server.member.store.backend.sizeBytes > LARGE.length);
@@ -97,6 +97,8 @@ test("after three disarms the alarm stays", async (t) => {
   assert.equal(await disarms(url), 3);
   await assert.rejects(etcd.put("a", "b"), /database space exceeded/);
   assert.match(output.join(""), /automatic maintenance is blocked.*disarm_limit/);
+  await until(() => output.join("").includes("largest key prefixes"));
+  assert.match(output.join(""), /"uploads\/large\/: 520\d{3} bytes live/);
 });
 
 test("a negative --auto-space-min-history prevents startup", () => {
