@@ -118,7 +118,10 @@ const layers = {
   // Runs in a browser. Its dependencies are compiled into the assets.
   console: { pure: false, browser: true, imports: [] },
   testkit: { pure: false, imports: ["base", "net", "proto", "http2", "client", "storage"] },
-  bench: { pure: false, imports: ["base", "proto", "http2", "client", "library", "testkit"] },
+  bench: {
+    pure: false,
+    imports: ["base", "proto", "http2", "client", "console", "library", "testkit"],
+  },
   sim: {
     pure: false,
     imports: [

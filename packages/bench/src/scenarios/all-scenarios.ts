@@ -1,6 +1,7 @@
 /** The scenarios in the order in which they run. */
 
 import { clientLibrariesScenario } from "./client-libraries.ts";
+import { consoleScenario } from "./console.ts";
 import { dnsScenarios } from "./dns.ts";
 import { failoverScenario } from "./failover.ts";
 import { callerScenarios } from "./first-callers.ts";
@@ -26,6 +27,7 @@ export const allScenarios: readonly Scenario[] = [
   ...dnsScenarios,
   growthScenario,
   ...plainApiScenarios,
+  consoleScenario,
   tlsStormScenario,
   kubernetesMixScenario,
   kubeApiserverScenario,
