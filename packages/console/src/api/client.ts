@@ -18,6 +18,8 @@ export interface RequestOptions {
   readonly json?: unknown;
   readonly body?: BodyInit;
   readonly signal?: AbortSignal | undefined;
+  /** Marks a POST that changes nothing, so that it can be retried after a network error. */
+  readonly isRead?: boolean;
   /** Whether to retry transient failures that had no effect. Defaults to true. */
   readonly retries?: boolean;
   /** Sends no token, and treats a 401 as an error instead of prompting for a sign-in. */
@@ -51,7 +53,7 @@ export async function request(
 
 async function send(method: string, path: string, options: RequestOptions, token: string | null) {
   const { query = {}, json, body = null, signal = null } = options;
-  const isRead = method === "GET";
+  const { isRead = method === "GET" } = options;
   try {
     const response = await fetch(API_ROOT + path + queryString(query), {
       method,
@@ -80,7 +82,7 @@ export async function call<Result>(
   const response = await request(method, path, options);
   const text = await response.text().catch(() => {
     options.signal?.throwIfAborted();
-    throw networkProblem(method === "GET");
+    throw networkProblem(options.isRead ?? method === "GET");
   });
   return parseJson(text);
 }
@@ -91,7 +93,8 @@ export function get<Result>(path: string, query: Query = {}, signal?: AbortSigna
 
 /** Calls a method of the JSON gateway, such as `cluster/member/list`. Its bytes are base64. */
 export function rpc<Result>(method: string, json: object = {}, signal?: AbortSignal) {
-  return call<Result>("POST", `rpc/${method}`, { json, signal });
+  const isRead = /\/(list|get|status)$/.test(method);
+  return call<Result>("POST", `rpc/${method}`, { json, signal, isRead });
 }
 
 /** Resolves early if `signal` is aborted. */

@@ -23,7 +23,11 @@ export async function refreshSession(): Promise<void> {
 
 export async function signIn(user: string, password: string): Promise<void> {
   const json = { user, password };
-  const { token } = await call<{ token: string }>("POST", "login", { json, isAnonymous: true });
+  const { token } = await call<{ token: string }>("POST", "login", {
+    json,
+    isAnonymous: true,
+    isRead: true,
+  });
   setToken(token);
   await refreshSession();
 }

@@ -2,6 +2,7 @@
 
 import assert from "node:assert/strict";
 import { after, before, type TestContext } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { Cluster, type ClusterMember, kvorumServer } from "@kvorum/testkit";
 import type { Browser, Page } from "playwright-core";
 import { toBase64 } from "../text/bytes.ts";
@@ -84,6 +85,16 @@ export class ConsoleCluster {
       ({ revision } = await this.api<{ revision: number }>("POST", "txn", body));
     }
     return revision;
+  }
+
+  /** Unlike `cluster.leader()`, this also works with auth enabled. */
+  async leader(): Promise<ClusterMember> {
+    for (;;) {
+      const { leader } = await this.api<{ leader?: string }>("POST", "rpc/maintenance/status");
+      const found = this.cluster.up.find(({ id }) => String(BigInt.asUintN(64, id)) === leader);
+      if (found !== undefined) return found;
+      await sleep(50);
+    }
   }
 
   /** Adds ROOT and ALICE, and enables auth. */

@@ -47,6 +47,7 @@ async function pollStore(signal: AbortSignal) {
   return { revision, count: count! };
 }
 
+/** Rejects if the v2 API is disabled or has its own users, in which case there is no tab. */
 async function hasV2Keys(signal: AbortSignal): Promise<boolean> {
   return me().isRoot && (await get<V2Listing>("v2-keys", { limit: 1 }, signal)).children.length > 0;
 }

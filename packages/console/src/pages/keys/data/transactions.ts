@@ -37,6 +37,7 @@ export async function readKeys(keys: readonly string[], signal: AbortSignal): Pr
     const { results } = await call<{ results: (FullEntry | null)[] }>("POST", "txn", {
       json,
       signal,
+      isRead: true,
     });
     entries.push(...results.filter((entry) => entry !== null));
   };

@@ -53,6 +53,14 @@ test("revealing a distant key does not read the keys before it", async () => {
   assert.equal(shown(), "d/ d/10 d/11 d/12 (more) z");
 });
 
+test("revealing a key that was created after its level was read finds it", async () => {
+  const { store, tree, shown } = setUp(["a", "c"]);
+  await tree.loadMore("");
+  store.keys.add("b");
+  await tree.reveal([], "b");
+  assert.equal(shown(), "a b c");
+});
+
 test("a refresh rereads only the visible rows, and only after a change", async () => {
   const { store, tree, shown } = setUp([..."bcdefghij"]);
   for (let page = 0; page < 3; page++) await tree.loadMore("");

@@ -79,7 +79,10 @@ export class KeyTree {
     for (const prefix of ancestors) this.setExpanded(prefix, true);
     const include = async (prefix: string, child: string) => {
       await this.#read(prefix, ({ end }) => (end === "" ? "" : null));
-      await this.#read(prefix, (level) => (covers(level, child) ? null : child));
+      await this.#read(prefix, ({ nodes, isPaged }) => {
+        if (nodes[countBefore(nodes, child)]?.path === child) return null;
+        return isPaged ? child : "";
+      });
     };
     await Promise.all(["", ...ancestors].map((prefix, i) => include(prefix, ancestors[i] ?? path)));
   }

@@ -1,6 +1,6 @@
 /** The CodeMirror setup. It is large, so editor.tsx loads it on first use. */
 
-import { defaultKeymap, history, historyKeymap, indentWithTab } from "@codemirror/commands";
+import { defaultKeymap, history, historyKeymap } from "@codemirror/commands";
 import { json } from "@codemirror/lang-json";
 import { yaml } from "@codemirror/lang-yaml";
 import { bracketMatching, HighlightStyle, syntaxHighlighting } from "@codemirror/language";
@@ -91,7 +91,7 @@ export function createEditor(parent: HTMLElement, options: EditorOptions): Edito
       format === "hex" ? [] : [lineNumbers(), EditorView.lineWrapping],
       { json: json(), yaml: yaml(), text: [], hex: [] }[format],
       syntaxHighlighting(highlighting),
-      onChange ? [history(), bracketMatching(), keymap.of([...historyKeymap, indentWithTab])] : [],
+      onChange ? [history(), bracketMatching(), keymap.of(historyKeymap)] : [],
       search({ top: true }),
       keymap.of([...searchKeymap, ...defaultKeymap]),
       EditorView.updateListener.of(({ docChanged, state }) => {
