@@ -40,7 +40,7 @@ async function withView(
     user: ROOT,
   });
   await settled(page);
-  await view.prepare?.(page);
+  await view.prepare?.(page, fixture);
   await settled(page);
   await page.mouse.move(0, 0);
   await capture(page);

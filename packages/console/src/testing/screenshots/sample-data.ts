@@ -1,5 +1,6 @@
 /** The data of a fictional online shop. */
 
+import { setTimeout as sleep } from "node:timers/promises";
 import type { ConsoleCluster } from "../console-cluster.ts";
 import { kubernetesObject } from "../kubernetes-objects.ts";
 
@@ -78,7 +79,9 @@ export async function loadSampleData(fixture: ConsoleCluster): Promise<void> {
       `10.0.4.${index}:9000`,
     );
   }
-  await fixture.api("POST", "locks/locks/nightly-report?ttl=900");
+  await addQueue(fixture, "locks/nightly-report", ["", "", ""]);
+  await addQueue(fixture, "elections/scheduler", ["scheduler-a", "scheduler-b"]);
+  await addAccounts(fixture);
   const v2 = `${fixture.member.clientUrl}/v2/keys/service/orders`;
   for (const query of [
     "leader?value=pg-1&ttl=900",
@@ -86,5 +89,44 @@ export async function loadSampleData(fixture: ConsoleCluster): Promise<void> {
     "members?dir=true",
   ]) {
     await fetch(`${v2}/${query}`, { method: "PUT" });
+  }
+}
+
+/** A lock or, if the waiters have values, an election. */
+async function addQueue(fixture: ConsoleCluster, name: string, values: readonly string[]) {
+  for (const value of values) {
+    const { lease } = await fixture.api<{ lease: string }>("POST", "leases?ttl=1h");
+    await fixture.api("PUT", `keys/${name}/${lease.replace(/^0+/, "")}?lease=${lease}`, value);
+  }
+}
+
+async function addAccounts(fixture: ConsoleCluster): Promise<void> {
+  const auth = (method: string, body: object) => fixture.api("POST", `rpc/auth/${method}`, body);
+  const accounts = {
+    checkout: { "app/checkout": "READWRITE", flags: "READ" },
+    deploy: { app: "READWRITE", flags: "READWRITE", tenants: "READ" },
+  };
+  for (const [name, permissions] of Object.entries(accounts)) {
+    await auth("user/add", { name, password: "sample-password" });
+    await auth("role/add", { name });
+    await auth("user/grant", { user: name, role: name });
+    for (const [folder, permType] of Object.entries(permissions)) {
+      await auth("role/grant", {
+        name,
+        perm: { permType, key: btoa(`${folder}/`), range_end: btoa(`${folder}0`) },
+      });
+    }
+  }
+}
+
+/** Reads and writes at a varying rate, so that the charts have something to show. */
+export async function sendTraffic(fixture: ConsoleCluster, durationMs: number): Promise<void> {
+  for (const endMs = Date.now() + durationMs; Date.now() < endMs; ) {
+    const reads = Math.round(4 + 2 * Math.sin(Date.now() / 3000));
+    await Promise.all([
+      fixture.api("PUT", "keys/workers/heartbeat", String(Date.now())),
+      ...Array.from({ length: reads }, () => fixture.api("GET", "keys/app/checkout/replicas")),
+      sleep(50),
+    ]);
   }
 }

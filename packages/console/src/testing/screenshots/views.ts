@@ -1,4 +1,6 @@
 import type { Page } from "playwright-core";
+import type { ConsoleCluster } from "../console-cluster.ts";
+import { sendTraffic } from "./sample-data.ts";
 
 export interface View {
   readonly name: string;
@@ -6,7 +8,7 @@ export interface View {
   readonly path: string;
   /** The theme of the image in docs/images. A view without one is captured only with --all. */
   readonly inDocs?: "light" | "dark";
-  prepare?(page: Page): Promise<unknown>;
+  prepare?(page: Page, fixture: ConsoleCluster): Promise<unknown>;
 }
 
 const SETTINGS = "keys?key=app/checkout/settings";
@@ -39,10 +41,19 @@ export const views: readonly View[] = [
   { name: "revision", path: "keys?prefix=flags/&revision=18" },
   { name: "v2", path: "keys?v2=/service/orders" },
   { name: "palette", path: SETTINGS, prepare: openPalette },
+  { name: "leases", path: "leases" },
+  { name: "locks", path: "leases?tab=locks" },
+  { name: "users", path: "access" },
+  { name: "roles", path: "access?tab=roles" },
+  { name: "matrix", path: "access?tab=matrix" },
+  { name: "check", path: "access?tab=check&user=checkout&key=flags/new-cart" },
+  { name: "maintenance", path: "maintenance" },
   { name: "changes", path: "changes", prepare: (page) => page.getByRole("option").first().waitFor() },
   { name: "change", path: "changes", prepare: (page) => page.getByRole("option", { name: "checkout/settings" }).first().click() },
   { name: "services", path: "services" },
   { name: "service", path: "services?service=checkout", inDocs: "light" },
   { name: "instance", path: "services?service=checkout&id=checkout-2" },
   { name: "nodes", path: "services?tab=nodes" },
+  // Last, because its traffic would fill the other views.
+  { name: "overview", path: "overview", inDocs: "light", prepare: (_page, fixture) => sendTraffic(fixture, 30_000) },
 ];

@@ -5,12 +5,13 @@ import {
   History,
   Pencil,
   RotateCcw,
+  ShieldCheck,
   TextCursorInput,
   Trash2,
 } from "lucide";
-import { canWrite, canWriteAny } from "../../../api/session.ts";
+import { canWrite, canWriteAny, me } from "../../../api/session.ts";
 import { useCommands } from "../../../navigation/commands.ts";
-import { route, setParams } from "../../../navigation/router.ts";
+import { href, navigate, route, setParams } from "../../../navigation/router.ts";
 import { toBytes } from "../../../text/bytes.ts";
 import { formatBytes, formatDuration } from "../../../text/format.ts";
 import { Badge } from "../../../ui/badge.tsx";
@@ -68,6 +69,12 @@ export function KeyDetail({ name: key }: { name: string }) {
     isPresent &&
       !isKubernetes &&
       canWriteAny() && { title: "Copy to another key", icon: CopyPlus, run: copy(false) },
+    me().authEnabled &&
+      me().isRoot && {
+        title: "Check who has access",
+        icon: ShieldCheck,
+        run: () => navigate(href("access", { tab: "check", key })),
+      },
     canEdit && { title: "Rename key", icon: TextCursorInput, run: copy(true) },
     canEdit && { title: "Delete key", icon: Trash2, isDanger: true, run: () => deleteKey(key) },
   ];
@@ -142,7 +149,17 @@ function EntryFacts({ entry }: { entry: FullEntry }) {
         ["Created", createRevision],
         ["Version", version],
         ["Size", formatBytes(sizeOf(entry))],
-        ["Lease", lease === null ? "None" : lease + remaining],
+        [
+          "Lease",
+          lease === null ? (
+            "None"
+          ) : (
+            <span key="lease">
+              <a href={href("leases", { lease })}>{lease}</a>
+              {remaining}
+            </span>
+          ),
+        ],
       ]}
     />
   );
