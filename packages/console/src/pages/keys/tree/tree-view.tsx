@@ -117,7 +117,18 @@ export function TreeView({ poll }: { poll: unknown }) {
   );
 }
 
-function RowContent(props: { row: TreeRow; isExpanded: boolean; separator: string }) {
+interface RowContentProps {
+  row: TreeRow;
+  isExpanded: boolean;
+  separator: string;
+}
+
+/** Returning the same element lets Preact skip the rows that stay visible during a scroll. */
+function RowContent(props: RowContentProps) {
+  return useMemo(() => renderContent(props), [props.row, props.isExpanded]);
+}
+
+function renderContent(props: RowContentProps) {
   const { kind, path, parent, size, hasLease } = props.row;
   const name = path.slice(parent.length);
   switch (kind) {
