@@ -56,7 +56,7 @@ const throughputScenario: Scenario = {
   },
 };
 
-/** Each time starts when the write is sent to the leader, so it includes the commit. */
+/** Writes to the leader and queries a follower. The commit happens between the two starting points. */
 const latencyScenario: Scenario = {
   name: "dns change latency",
   async run(site) {
@@ -65,23 +65,34 @@ const latencyScenario: Scenario = {
     const etcd = new Etcd((await cluster.leader()).clientUrl);
     site.onDispose(async () => etcd.close());
     const dnsPort = await loggedPort((await cluster.followers())[0]!, "DNS");
-    const [warmUp, count] = site.options.isQuick ? [1, 5] : [100, 1000];
-    const timesUs: number[] = [];
+    const [warmUp, count] = site.options.isQuick ? [1, 5] : [50, 300];
+    const sinceSentUs: number[] = [];
+    const sinceAcknowledgedUs: number[] = [];
     for (let change = 0; change < warmUp + count; change++) {
       const host = `10.0.${change >> 8}.${change & 255}`;
-      const startMs = performance.now();
-      const written = etcd.put("services/web/1", JSON.stringify({ address: `${host}:80` }));
-      const visible = untilResolved(dnsPort, "web", (hosts) => hosts[0] === host);
-      const [, visibleMs] = await Promise.all([written, visible]);
-      if (change >= warmUp) timesUs.push((visibleMs - startMs) * 1000);
+      const sentMs = performance.now();
+      const [acknowledgedMs, visibleMs] = await Promise.all([
+        etcd.put("services/web/1", `{"address":"${host}:80"}`).then(() => performance.now()),
+        untilResolved(dnsPort, "web", (hosts) => hosts[0] === host),
+      ]);
+      if (change < warmUp) continue;
+      sinceSentUs.push((visibleMs - sentMs) * 1000);
+      sinceAcknowledgedUs.push(Math.max(0, visibleMs - acknowledgedMs) * 1000);
     }
-    timesUs.sort((a, b) => a - b);
-    const [p50Us = 0, p99Us = 0] = [0.5, 0.99].map((rank) => timesUs[Math.floor(rank * count)]);
-    return latencyFigures("write to DNS on a follower", { p50Us, p99Us });
+    return [
+      ...latencyFigures("write sent to DNS", percentiles(sinceSentUs)),
+      ...latencyFigures("write acknowledged to DNS", percentiles(sinceAcknowledgedUs)),
+    ];
   },
 };
 
 export const dnsScenarios: readonly Scenario[] = [throughputScenario, latencyScenario];
+
+function percentiles(timesUs: readonly number[]): { p50Us: number; p99Us: number } {
+  const sorted = timesUs.toSorted((a, b) => a - b);
+  const at = (rank: number): number => sorted[Math.floor(rank * sorted.length)]!;
+  return { p50Us: at(0.5), p99Us: at(0.99) };
+}
 
 async function measure(site: ScenarioSite, server: DnsServer): Promise<Figure[]> {
   const { durationMs, isQuick } = site.options;
