@@ -7,7 +7,7 @@ import { EMPTY_BYTES } from "@kvorum/base";
 import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
 import { PAGES_BLOCK_BYTES } from "../limits.ts";
 import type { ScanRange } from "./backend-port.ts";
-import { CheckedCopies } from "./checked-copies.ts";
+import { checkLeaf } from "./leaf-checksums.ts";
 import {
   BRANCH_PAGE,
   LARGE_VALUE,
@@ -20,7 +20,7 @@ import {
 } from "./lmdb-format.ts";
 import { type Block, childOf, compareAt, isPage, lastUpTo, type PagesFile } from "./lmdb-pages.ts";
 import type { StoredPair } from "./merge.ts";
-import { bucketSeeds, CHECKSUM_BYTES, readChecksum } from "./stored-value.ts";
+import { bucketSeeds } from "./stored-value.ts";
 
 /** A record in its stored format. The value is valid until the cursor moves. */
 export interface ScannedPair extends StoredPair {
@@ -47,7 +47,6 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
   /** The root page, until the first record is read. */
   #root: number | null;
   readonly #levels: Level[] = [];
-  readonly #checks = new CheckedCopies();
   /** Adjacent leaves that were read together: `#leavesCount` pages from page `#firstLeaf` on. */
   #leaves: Block | null;
   #firstLeaf = 0;
@@ -149,7 +148,15 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     this.#leafStart = leafStart;
     this.#node = start === null ? 0 : firstFrom(start);
     this.#nodesEnd = this.#isLastLeaf ? firstFrom(end!) : count;
-    this.#verifyLeaf(page);
+    const result = checkLeaf(bytes, {
+      start: leafStart,
+      end: leafStart + this.#pageBytes,
+      from: this.#node,
+      to: this.#nodesEnd,
+      seed: bucketSeeds.key,
+    });
+    if (result === "malformed") throw this.#corrupt(page);
+    this.#isVerified = result === "verified";
   }
 
   /** Reads a leaf and the siblings that follow it in the file, twice as many as the last time at most. */
@@ -169,28 +176,6 @@ export class RevisionCursor implements Iterator<ScannedPair, unknown, undefined>
     this.#leavesCount = count;
     const target = this.#leaves!.bytes.subarray(0, count * this.#pageBytes);
     this.#file.read(target, page * this.#pageBytes);
-  }
-
-  /** LMDB fills a page from its end, so in reverse order the records are usually adjacent. */
-  #verifyLeaf(page: number): void {
-    const { bytes } = this.#leaves!;
-    const pageEnd = this.#leafStart + this.#pageBytes;
-    let areComplete = true;
-    for (let node = this.#nodesEnd - 1; node >= this.#node; node--) {
-      const at = nodeOffset(bytes, this.#leafStart, node);
-      const keyStart = at + NODE_HEADER_BYTES;
-      const isLarge = (readUint16(bytes, at + 4) & LARGE_VALUE) !== 0;
-      const length = isLarge ? 8 : readUint32(bytes, at);
-      const end = keyStart + readUint16(bytes, at + 6) + length;
-      if (keyStart > pageEnd || end > pageEnd) throw this.#corrupt(page);
-      if (length < CHECKSUM_BYTES) areComplete = false;
-      else if (!isLarge) {
-        const contentEnd = end - CHECKSUM_BYTES;
-        const checksum = readChecksum(bytes, contentEnd);
-        this.#checks.add(bytes, keyStart, contentEnd, bucketSeeds.key, checksum);
-      }
-    }
-    this.#isVerified = this.#checks.areRight() && areComplete;
   }
 
   #readLargeValue(page: number, length: number): Uint8Array {

@@ -11,6 +11,7 @@ import type { CorruptionError } from "@kvorum/base";
 import { readUint16, readUint32, readUint64 } from "../bbolt/page.ts";
 import { VERIFY_READ_AHEAD_BYTES, VERIFY_SLICE_BYTES } from "../limits.ts";
 import { type BucketName, bucketNames } from "./buckets.ts";
+import { checkLeaf } from "./leaf-checksums.ts";
 import {
   BRANCH_PAGE,
   childPage,
@@ -29,7 +30,7 @@ import {
   storeCorruption,
   TREE_BYTES,
 } from "./lmdb-format.ts";
-import { checkedContent, isLongKey, unwrapLongKey } from "./stored-value.ts";
+import { bucketSeeds, checkedContent, isLongKey, unwrapLongKey } from "./stored-value.ts";
 
 /**
  * How much to verify. Each level includes the previous one.
@@ -76,6 +77,8 @@ interface Tree {
   readonly hasIntegerKeys: boolean;
   /** Null: values are not read. `offset` is that of the record's page. */
   readonly visit: ((key: Uint8Array, value: Uint8Array, offset: number) => void) | null;
+  /** If set, `visit` only verifies checksums with this seed, so it is skipped for verified leaves. */
+  readonly seed: number | null;
   recordsCount: number;
   /** The previous key in tree order, as a range of `previous`. */
   previous: Uint8Array | null;
@@ -119,7 +122,8 @@ class Verifier {
     if (this.#level !== "directory") {
       for (const [bucket, { record, offset: recordOffset }] of buckets) {
         const visit = this.#level === "records" ? this.#checksumVisitor(bucket) : null;
-        yield* this.#walkTree(record, recordOffset, newTree(`bucket ${bucket}`, { visit }));
+        const seed = visit === null ? null : bucketSeeds[bucket];
+        yield* this.#walkTree(record, recordOffset, newTree(`bucket ${bucket}`, { visit, seed }));
       }
       const visit: Tree["visit"] = (_key, list, at) => this.#markFree(list, at);
       const freeList = newTree("the free list", { visit, hasIntegerKeys: true });
@@ -191,6 +195,11 @@ class Verifier {
     if (!isValid || PAGE_HEADER_BYTES + lower > nodesStart || nodesStart > pageBytes) {
       throw this.#corrupt(`invalid header in page ${number} of ${tree.name}`, offset);
     }
+    const isVerified =
+      isLeaf &&
+      tree.seed !== null &&
+      checkLeaf(page, { start: 0, end: pageBytes, from: 0, to: lower / 2, seed: tree.seed }) ===
+        "verified";
     for (let node = 0; node < lower / 2; node++) {
       const at = nodeOffset(page, 0, node);
       const keyStart = at + NODE_HEADER_BYTES;
@@ -206,7 +215,7 @@ class Verifier {
       }
       if (!isLeaf) {
         yield* this.#walkPage(childPage(page, at), { tree, depth: depth - 1, parent: offset });
-      } else if (!this.#checkRecord(tree, page, at, offset)) {
+      } else if (!this.#checkRecord(tree, page, at, offset, isVerified)) {
         throw this.#invalidNode(tree, offset, node);
       }
       if (this.#bytesSinceYield >= VERIFY_SLICE_BYTES) {
@@ -217,7 +226,13 @@ class Verifier {
   }
 
   /** Checks and visits the leaf node at `at`. Returns false if it is malformed. */
-  #checkRecord(tree: Tree, page: Uint8Array, at: number, offset: number): boolean {
+  #checkRecord(
+    tree: Tree,
+    page: Uint8Array,
+    at: number,
+    offset: number,
+    isVerified: boolean,
+  ): boolean {
     const length = readUint32(page, at);
     const flags = readUint16(page, at + 4);
     const start = at + NODE_HEADER_BYTES + readUint16(page, at + 6);
@@ -236,7 +251,7 @@ class Verifier {
       const overflow = this.#readPage(number, OVERFLOW_PAGE, readBytes);
       if (readUint32(overflow, 20) !== count) return false;
       value = overflow.subarray(PAGE_HEADER_BYTES);
-    }
+    } else if (isVerified) return true;
     tree.visit?.(
       page.subarray(at + NODE_HEADER_BYTES, start),
       value ?? page.subarray(start, end),
@@ -325,13 +340,14 @@ class Verifier {
 
 function newTree(
   name: string,
-  options: Pick<Tree, "visit"> & Partial<Pick<Tree, "nodeFlags" | "hasIntegerKeys">>,
+  options: Pick<Tree, "visit"> & Partial<Pick<Tree, "seed" | "nodeFlags" | "hasIntegerKeys">>,
 ): Tree {
   return {
     name,
     nodeFlags: options.nodeFlags ?? 0,
     hasIntegerKeys: options.hasIntegerKeys ?? false,
     visit: options.visit,
+    seed: options.seed ?? null,
     recordsCount: 0,
     previous: null,
     previousStart: 0,

@@ -1,0 +1,41 @@
+/** Verifies the records of an LMDB leaf page with one checksum call instead of one per record. */
+
+import { readUint16, readUint32 } from "../bbolt/page.ts";
+import { CheckedCopies } from "./checked-copies.ts";
+import { LARGE_VALUE, NODE_HEADER_BYTES, nodeOffset } from "./lmdb-format.ts";
+import { CHECKSUM_BYTES, readChecksum } from "./stored-value.ts";
+
+/** Bytes of a large value's reference that hold its page number. */
+const PAGE_NUMBER_BYTES = 8;
+
+const checks = new CheckedCopies();
+
+/**
+ * Checks nodes `from..to` of the leaf at `bytes[start..end]`, except for values in overflow pages.
+ * "unverified" means that the records must be checked one by one: one is corrupt or has a long key.
+ * @param seed - the bucket's checksum seed.
+ */
+export function checkLeaf(
+  bytes: Uint8Array,
+  leaf: { start: number; end: number; from: number; to: number; seed: number },
+): "verified" | "unverified" | "malformed" {
+  let isMalformed = false;
+  let hasChecksums = true;
+  // LMDB fills a page from its end, so in reverse order the records are usually adjacent.
+  for (let node = leaf.to - 1; node >= leaf.from && !isMalformed; node--) {
+    const at = nodeOffset(bytes, leaf.start, node);
+    const keyStart = at + NODE_HEADER_BYTES;
+    const isLarge = (readUint16(bytes, at + 4) & LARGE_VALUE) !== 0;
+    const length = isLarge ? PAGE_NUMBER_BYTES : readUint32(bytes, at);
+    const end = keyStart + readUint16(bytes, at + 6) + length;
+    if (end > leaf.end) isMalformed = true;
+    else if (length < CHECKSUM_BYTES) hasChecksums = false;
+    else if (!isLarge) {
+      const contentEnd = end - CHECKSUM_BYTES;
+      checks.add(bytes, keyStart, contentEnd, leaf.seed, readChecksum(bytes, contentEnd));
+    }
+  }
+  const areRight = checks.areRight();
+  if (isMalformed) return "malformed";
+  return areRight && hasChecksums ? "verified" : "unverified";
+}
