@@ -15,6 +15,10 @@ export interface UnaryCase extends CaseBase {
   readonly kind: "unary";
   readonly operation: UnaryOperation;
   readonly streams: number;
+  /** Requests use only this many of the store's first keys. */
+  readonly keysCount?: number;
+  /** Keys on a page; 100 by default. */
+  readonly pageKeys?: number;
 }
 
 export interface WatchCase extends CaseBase {
@@ -57,10 +61,17 @@ function h2loadCase(operation: UnaryOperation, connections: number, streams: num
   };
 }
 
+const countedPage: UnaryCase = {
+  ...unaryCase("page", 50, 1),
+  name: "page of 20000 keys",
+  keysCount: 20_000,
+};
+
 export const readCases: readonly BenchCase[] = [
   ...shapes.map(([connections, streams]) => unaryCase("range", connections, streams)),
   unaryCase("serializable-range", 100, 10),
   unaryCase("page", 50, 1),
+  countedPage,
 ];
 
 export const writeCases: readonly BenchCase[] = [
@@ -133,3 +144,15 @@ export const catchUpCases: readonly CatchUpCase[] = [
 
 /** Memory and start time of a large store; handled apart from the load cases. */
 export const MEMORY_CASE = "memory";
+
+/** CPU time per request, compared with the previous release. */
+export const CPU_CASE = "cpu per request";
+
+export const cpuCases: readonly BenchCase[] = [
+  unaryCase("range", 100, 10),
+  unaryCase("range", 1000, 1),
+  { ...countedPage, name: "range of 10 keys", pageKeys: 10 },
+  countedPage,
+  unaryCase("put", 100, 10),
+  { kind: "watch", name: "watch 100x10", connections: 100, watchersPerStream: 10 },
+];

@@ -49,6 +49,7 @@ const CATCH_UP_CONNECTIONS = 20;
 const CATCH_UP_STREAMS = 25;
 
 export async function compareClusters(options: ClusterComparisonOptions): Promise<Measurement[]> {
+  if (options.readCases.length + options.writeCases.length === 0) return [];
   const clusters: Cluster[] = [];
   const measurements: Measurement[] = [];
   try {

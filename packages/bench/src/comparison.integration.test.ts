@@ -11,13 +11,16 @@ import {
   catchUpCases,
   clusterReadCases,
   clusterWriteCases,
+  cpuCases,
   h2loadReadCases,
   readCases,
   writeCases,
 } from "./bench-cases.ts";
 import { compareCatchUp, compareClusters } from "./cluster-comparison.ts";
 import { compareLoad, compareMemory } from "./comparison.ts";
-import { renderTables } from "./report.ts";
+import { compareCpu } from "./cpu-comparison.ts";
+import { toRows } from "./report/rows.ts";
+import { renderTables } from "./report/tables.ts";
 
 const servers = [kvorumServer(), referenceServer()].filter((one) => one !== null);
 
@@ -58,8 +61,28 @@ test("every case runs with tiny parameters on the servers of this machine", {
   for (const one of measurements) assert.ok(one.load.count > 0, one.caseName);
   for (const one of memory) assert.ok(one.filled.residentBytes > 0 && one.startMs > 0);
   const labels = servers.map((server: ServerCommand) => server.label);
-  const text = renderTables({ measurements, memory, catchUps: [], scenarios: [], servers: labels });
+  const text = renderTables(toRows({ loads: measurements, memory }), labels);
   for (const one of [...reads, ...writes]) assert.ok(text.includes(one.name));
+});
+
+test("the CPU case measures every request type", { skip: servers.length === 0 }, async () => {
+  const scenarios = await compareCpu({
+    servers: servers.slice(0, 1),
+    rounds: 1,
+    warmUpMs: 30,
+    durationMs: 30,
+    keysCount: 500,
+    valueBytes: 64,
+    watchPuts: 10,
+    seed: 1,
+    h2load: null,
+    directory: null,
+    log: () => undefined,
+  });
+  const rows = toRows({ scenarios });
+  // The case with 1,000 connections is skipped if `ulimit -n` is too low.
+  assert.ok(rows.length >= cpuCases.length - 1);
+  assert.ok(rows.some(({ values }) => Object.values(values)[0]! > 0));
 });
 
 const clusterServers = (["kvorum", "go"] as const)
@@ -99,7 +122,7 @@ test("every cluster case runs with tiny parameters on the servers of this machin
   const catchUps = await compareCatchUp({ ...shared, cases: catchUpCases, entries: 2000 });
   assert.equal(catchUps.length, clusterServers.length * catchUpCases.length);
   const servers = clusterServers.map((server) => server.label);
-  const text = renderTables({ measurements, memory: [], catchUps, scenarios: [], servers });
+  const text = renderTables(toRows({ loads: measurements, catchUps }), servers);
   for (const one of [...reads, ...writes]) assert.ok(text.includes(one.load.name));
   for (const one of catchUpCases) assert.ok(text.includes(one.name));
 });

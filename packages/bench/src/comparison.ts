@@ -11,7 +11,7 @@ import { runH2load, wholeSeconds } from "./h2load.ts";
 import type { LoadPlan, LoadResult, PrefillPlan } from "./load-plan.ts";
 import { runLoadProcess } from "./load-process.ts";
 import { LoadError } from "./load-run.ts";
-import { openFilesLimit, processUsage } from "./process-usage.ts";
+import { openFilesLimit, processUsage, totalCpuMs } from "./process-usage.ts";
 
 export interface ComparisonOptions extends CaseOptions {
   readonly servers: readonly ServerCommand[];
@@ -77,6 +77,7 @@ export interface LoadTarget {
 }
 
 export async function compareLoad(options: ComparisonOptions): Promise<Measurement[]> {
+  if (options.readCases.length + options.writeCases.length === 0) return [];
   const members: MemberProcess[] = [];
   const measurements: Measurement[] = [];
   try {
@@ -158,15 +159,15 @@ export async function measureCase(
     options.log(`${label}: skipped, h2load is not on PATH`);
     return null;
   }
-  const cpuBefore = cpuMsOf(target);
+  const cpuBefore = totalCpuMs(livePids(target));
   const load = await runCase(target, benchCase, options);
-  const cpuMs = cpuMsOf(target) - cpuBefore;
+  const cpuMs = totalCpuMs(livePids(target)) - cpuBefore;
   if (target.pids.includes(null)) {
     throw new LoadError(`${label}: a member died\n${target.output}`);
   }
-  // The warm-up is served too: scale to the measured part.
+  // h2load does not report when its warm-up ends, so its share is estimated from the durations.
   const servedMs = load.elapsedMs + warmUpMsOf(benchCase, options);
-  const serverCpuUs = (cpuMs * 1000 * (load.elapsedMs / servedMs)) / load.count;
+  const serverCpuUs = load.serverCpuUs ?? (cpuMs * 1000 * (load.elapsedMs / servedMs)) / load.count;
   options.log(
     `${label}: ${Math.round(load.perSecond)}/s, p99 ${(load.p99Us / 1000).toFixed(1)} ms, ` +
       `CPU ${serverCpuUs.toFixed(1)} us server, ${load.clientCpuUs.toFixed(1)} us client`,
@@ -174,7 +175,7 @@ export async function measureCase(
   return { server: target.label, caseName: benchCase.name, round, load, serverCpuUs };
 }
 
-function memberTarget(member: MemberProcess): LoadTarget {
+export function memberTarget(member: MemberProcess): LoadTarget {
   return {
     label: member.command.label,
     clientPort: member.clientPort,
@@ -187,8 +188,8 @@ function memberTarget(member: MemberProcess): LoadTarget {
   };
 }
 
-function cpuMsOf(target: LoadTarget): number {
-  return target.pids.reduce<number>((sum, pid) => sum + (processUsage(pid ?? 0)?.cpuMs ?? 0), 0);
+function livePids(target: LoadTarget): number[] {
+  return target.pids.filter((pid) => pid !== null);
 }
 
 /** A single caller sends little: until a member that has just started is at its speed, 6 s pass. */
@@ -205,7 +206,7 @@ function runCase(
   benchCase: BenchCase,
   options: CaseOptions,
 ): Promise<LoadResult> {
-  const plan = casePlan(target.clientPort, benchCase, options);
+  const plan = { ...casePlan(target.clientPort, benchCase, options), serverPids: livePids(target) };
   if (benchCase.kind === "h2load" && plan.kind === "unary") {
     return runH2load(options.h2load ?? "h2load", plan);
   }
@@ -233,15 +234,18 @@ function casePlan(port: number, benchCase: BenchCase, options: CaseOptions): Loa
       putStreams: 10,
     };
   }
+  const { keysCount = options.keysCount, pageKeys = PAGE_KEYS } =
+    benchCase.kind === "unary" ? benchCase : {};
   return {
     ...target,
     kind: "unary",
+    keysCount: Math.min(keysCount, options.keysCount),
     operation: benchCase.operation,
     connections: benchCase.connections,
     streams: benchCase.streams,
     warmUpMs: warmUpMsOf(benchCase, options),
     durationMs: options.durationMs,
-    pageKeys: Math.min(PAGE_KEYS, options.keysCount),
+    pageKeys: Math.min(pageKeys, options.keysCount),
     indexing: true,
   };
 }
@@ -272,7 +276,7 @@ export function prefillPlan(
   };
 }
 
-function memberOptions(command: ServerCommand, directory: string | null): MemberOptions {
+export function memberOptions(command: ServerCommand, directory: string | null): MemberOptions {
   return {
     command,
     flags: benchFlags,

@@ -13,6 +13,8 @@ interface LoadTarget {
   readonly keyBytes: number;
   readonly keysCount: number;
   readonly valueBytes: number;
+  /** The processes whose CPU time is reported as `serverCpuUs`. */
+  readonly serverPids?: readonly number[];
 }
 
 /** A closed loop: each stream sends its next request when the reply has come. */
@@ -67,4 +69,6 @@ export interface LoadResult {
   readonly replyBytes: number;
   /** CPU of the load process itself for each counted request, user and system. */
   readonly clientCpuUs: number;
+  /** The same for `serverPids`, during the measured time only. Absent without them. */
+  readonly serverCpuUs?: number;
 }

@@ -9,6 +9,7 @@ import { etcdserverpb } from "@kvorum/proto";
 import { type CallSink, type CallTemplate, RawConnection } from "@kvorum/testkit";
 import { LatencyHistogram } from "./latency-histogram.ts";
 import type { LoadPlan, LoadResult, PrefillPlan, UnaryPlan, WatchPlan } from "./load-plan.ts";
+import { totalCpuMs } from "./process-usage.ts";
 import { keyOf, prefillTxn, RequestBody } from "./request-bodies.ts";
 import { type WatchEvents, type WatchSummary, walkWatchResponse } from "./watch-events.ts";
 
@@ -172,12 +173,12 @@ async function runUnary(plan: UnaryPlan): Promise<LoadResult> {
     for (const slot of slots) slot.send(startMs);
     await delay(plan.warmUpMs);
     state.measuring = true;
-    const cpuBefore = process.cpuUsage();
+    const cpuSince = startCpuMeter(plan);
     const measureStartMs = performance.now();
     await untilMeasured(plan, state);
     state.measuring = false;
     const elapsedMs = performance.now() - measureStartMs;
-    const cpu = process.cpuUsage(cpuBefore);
+    const cpu = cpuSince();
     state.running = false;
     await drained(state);
     if (state.error !== null) throw state.error;
@@ -225,7 +226,7 @@ async function runPrefill(plan: PrefillPlan): Promise<LoadResult> {
   const random = new SeededRandom(plan.seed);
   const connections = await connectAll(plan, plan.connections);
   const histogram = new LatencyHistogram();
-  const cpuBefore = process.cpuUsage();
+  const cpuSince = startCpuMeter(plan);
   const startMs = performance.now();
   let next = 0;
   let replyBytes = 0;
@@ -255,7 +256,7 @@ async function runPrefill(plan: PrefillPlan): Promise<LoadResult> {
       count: plan.keysCount,
       elapsedMs: performance.now() - startMs,
       replyBytes,
-      cpu: process.cpuUsage(cpuBefore),
+      cpu: cpuSince(),
     });
   } finally {
     closeAll(connections);
@@ -392,7 +393,7 @@ async function runWatch(plan: WatchPlan): Promise<LoadResult> {
     const putter = connections[0]!;
     const template = putter.template("/etcdserverpb.KV/Put");
     const value = random.bytes(plan.valueBytes);
-    const cpuBefore = process.cpuUsage();
+    const cpuSince = startCpuMeter(plan);
     const startMs = performance.now();
     let next = 0;
     const writer = async (): Promise<void> => {
@@ -415,7 +416,7 @@ async function runWatch(plan: WatchPlan): Promise<LoadResult> {
       count: state.events,
       elapsedMs,
       replyBytes: state.replyBytes,
-      cpu: process.cpuUsage(cpuBefore),
+      cpu: cpuSince(),
     });
   } finally {
     state.closing = true;
@@ -429,9 +430,25 @@ function prefixEnd(prefix: string): Uint8Array {
   return bytes;
 }
 
+interface CpuTimes {
+  readonly clientUs: number;
+  readonly serverUs: number | null;
+}
+
+/** Returns a function that reports the CPU time used since this call. */
+function startCpuMeter({ serverPids }: LoadPlan): () => CpuTimes {
+  const serverMs = totalCpuMs(serverPids ?? []);
+  const client = process.cpuUsage();
+  return () => {
+    const { user, system } = process.cpuUsage(client);
+    const serverUs = serverPids === undefined ? null : 1000 * (totalCpuMs(serverPids) - serverMs);
+    return { clientUs: user + system, serverUs };
+  };
+}
+
 function result(
   histogram: LatencyHistogram,
-  totals: { count: number; elapsedMs: number; replyBytes: number; cpu: NodeJS.CpuUsage },
+  totals: { count: number; elapsedMs: number; replyBytes: number; cpu: CpuTimes },
 ): LoadResult {
   return {
     count: totals.count,
@@ -443,7 +460,10 @@ function result(
     maxUs: histogram.maxUs,
     meanUs: histogram.meanUs,
     replyBytes: totals.replyBytes,
-    clientCpuUs: (totals.cpu.user + totals.cpu.system) / Math.max(1, totals.count),
+    clientCpuUs: totals.cpu.clientUs / Math.max(1, totals.count),
+    ...(totals.cpu.serverUs === null
+      ? {}
+      : { serverCpuUs: totals.cpu.serverUs / Math.max(1, totals.count) }),
   };
 }
 

@@ -32,6 +32,10 @@ export function processUsage(pid: number): ProcessUsage | null {
   };
 }
 
+export function totalCpuMs(pids: readonly number[]): number {
+  return pids.reduce((sum, pid) => sum + (processUsage(pid)?.cpuMs ?? 0), 0);
+}
+
 /** How many files this process and its children may open. */
 export function openFilesLimit(): number {
   try {

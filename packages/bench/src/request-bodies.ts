@@ -10,6 +10,8 @@ import type { UnaryOperation } from "./load-plan.ts";
 export interface KeyShape {
   readonly keyPrefix: string;
   readonly keyBytes: number;
+  /** A page extends to the key with this number; by default, to the end of the store. */
+  readonly keysCount?: number;
 }
 
 /** The key with this number: prefix and zero-padded decimal digits. */
@@ -18,6 +20,10 @@ export function keyOf(shape: KeyShape, number: number): Uint8Array {
   const text = String(number);
   assert(digits >= text.length, `key ${number} does not fit ${shape.keyBytes} bytes`);
   return new Uint8Array(Buffer.from(shape.keyPrefix + text.padStart(digits, "0"), "latin1"));
+}
+
+function endOf(shape: KeyShape): Uint8Array {
+  return shape.keysCount === undefined ? Uint8Array.of(0) : keyOf(shape, shape.keysCount);
 }
 
 /** One request of a kind, with the key's place known. */
@@ -50,7 +56,7 @@ export class RequestBody {
     const request = {
       key: keyOf(shape, 0),
       serializable: options.serializable,
-      ...(options.pageKeys > 1 ? { rangeEnd: Uint8Array.of(0), limit: options.pageKeys } : {}),
+      ...(options.pageKeys > 1 ? { rangeEnd: endOf(shape), limit: options.pageKeys } : {}),
     };
     return new RequestBody(etcdserverpb.encodeRangeRequest(request), shape, 0);
   }

@@ -1,5 +1,6 @@
 /** The scenarios in the order in which they run. */
 
+import { backupScenario } from "./backup.ts";
 import { clientLibrariesScenario } from "./client-libraries.ts";
 import { consoleScenario } from "./console.ts";
 import { dnsScenarios } from "./dns.ts";
@@ -25,6 +26,7 @@ export const allScenarios: readonly Scenario[] = [
   ...largeReadScenarios,
   longWorkScenario,
   ...dnsScenarios,
+  backupScenario,
   growthScenario,
   ...plainApiScenarios,
   consoleScenario,

@@ -31,7 +31,7 @@ export const clientLibrariesScenario: Scenario = {
         { name: `${library}: puts`, value: result.putsPerSecond, unit: "/s", better: "more" },
         { name: `${library}: start`, value: result.startMs, unit: "ms", better: "less" },
         {
-          name: `${library}: first answer`,
+          name: `${library}: first response`,
           value: result.firstResponseMs,
           unit: "ms",
           better: "less",

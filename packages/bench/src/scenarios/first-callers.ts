@@ -14,9 +14,9 @@ import { type Figure, latencyFigures, type Scenario, type ScenarioSite } from ".
 const FIRST_MS = 1000;
 
 function callersScenario(callers: number, busyLoops: number): Scenario {
-  const beside = busyLoops === 0 ? "" : " on a busy machine";
+  const beside = busyLoops === 0 ? "" : " on a busy host";
   return {
-    name: `first callers ${callers}${beside}`,
+    name: `first clients ${callers}${beside}`,
     run: (site) => measure(site, callers, busyLoops),
   };
 }

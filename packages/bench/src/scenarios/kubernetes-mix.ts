@@ -156,7 +156,7 @@ function kindsOf(keysCount: number): readonly Kind[] {
       },
     },
     {
-      name: "whole list",
+      name: "full list",
       path: range,
       perSecond: 1,
       next: () => ({ body: encodeRangeRequest({ key: keyOf(SHAPE, 0), rangeEnd }) }),

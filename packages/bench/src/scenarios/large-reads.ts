@@ -214,8 +214,8 @@ const listScenario: Scenario = {
     const { p99Us, maxUs } = await gets;
     return [
       { name: "list", value: listMs, unit: "ms", better: "less" },
-      { name: "get beside it, p99", value: p99Us / 1000, unit: "ms", better: "less" },
-      { name: "longest get beside it", value: maxUs / 1000, unit: "ms", better: "less" },
+      { name: "concurrent get, p99", value: p99Us / 1000, unit: "ms", better: "less" },
+      { name: "longest concurrent get", value: maxUs / 1000, unit: "ms", better: "less" },
     ];
   },
 };

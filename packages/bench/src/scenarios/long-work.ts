@@ -89,7 +89,7 @@ function worksOf(options: {
     ["snapshot", () => large.call("Maintenance/Snapshot", new Uint8Array(0), 2 * leastBytes)],
     ["defragmentation", () => small.invoke("Maintenance/Defragment", {}, PATIENT)],
     ["deletion", () => small.invoke("KV/DeleteRange", range, PATIENT)],
-    ["end of a lease", () => small.invoke("Lease/LeaseRevoke", { ID: LEASE }, PATIENT)],
+    ["lease revocation", () => small.invoke("Lease/LeaseRevoke", { ID: LEASE }, PATIENT)],
     ["compaction", compact],
   ];
 }

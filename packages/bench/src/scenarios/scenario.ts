@@ -15,7 +15,7 @@ import {
 import { benchFlags } from "../comparison.ts";
 import { BusyLoops } from "./busy-loops.ts";
 
-export type FigureUnit = "/s" | "ms" | "MB" | "MB/s" | "count";
+export type FigureUnit = "/s" | "ms" | "µs" | "MB" | "MB/s" | "count";
 
 export interface Figure {
   readonly name: string;

@@ -48,7 +48,7 @@ export const startScenario: Scenario = {
       mean("CPU until healthy", cpuMs),
       mean("time until healthy", elapsedMs),
       ...(hasEtcdctl ? [mean("etcdctl get", getMs)] : []),
-      mean("an empty node meanwhile", emptyMs),
+      mean("empty Node.js process", emptyMs),
     ];
   },
 };

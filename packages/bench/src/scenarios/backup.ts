@@ -1,0 +1,63 @@
+/**
+ * `etcdctl snapshot save` and HashKV on a store of 400 MB. Each server is paired with the `etcdctl`
+ * next to it, or else the one on PATH. "snapshot transfer" discards the bytes, so it shows the member's
+ * share of the time.
+ */
+
+import { execFile } from "node:child_process";
+import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { promisify } from "node:util";
+import { findProgram } from "@kvorum/testkit";
+import { prefillPlan } from "../comparison.ts";
+import { runLoadProcess } from "../load-process.ts";
+import { CountingClient } from "./counting-client.ts";
+import type { Figure, Scenario } from "./scenario.ts";
+
+/** With its key and metadata, a record takes about 1,000 bytes of a snapshot. */
+const VALUE_BYTES = 900;
+const NO_REQUEST = new Uint8Array(0);
+
+export const backupScenario: Scenario = {
+  name: "backup",
+  async run(site) {
+    const { command, directory, isQuick, seed } = site.options;
+    const keysCount = isQuick ? 2000 : 400_000;
+    const member = await site.startMember();
+    await runLoadProcess(
+      prefillPlan(member.clientPort, { seed, keysCount, valueBytes: VALUE_BYTES }),
+    );
+    await member.restart();
+    const target = mkdtempSync(join(directory ?? tmpdir(), "kvorum-backup-"));
+    const client = new CountingClient(member.clientPort);
+    const figures: Figure[] = [];
+    const time = async (name: string, work: () => Promise<unknown>): Promise<void> => {
+      const startMs = performance.now();
+      await work();
+      figures.push({ name, value: performance.now() - startMs, unit: "ms", better: "less" });
+    };
+    try {
+      const sibling = join(dirname(command.argv[0]), "etcdctl");
+      const etcdctl = existsSync(sibling) ? sibling : findProgram("etcdctl");
+      if (etcdctl !== null) {
+        const args = [
+          `--endpoints=127.0.0.1:${member.clientPort}`,
+          "snapshot",
+          "save",
+          join(target, "db"),
+        ];
+        await time("snapshot save", () => promisify(execFile)(etcdctl, args));
+      }
+      const leastBytes = keysCount * VALUE_BYTES;
+      await time("snapshot transfer", () =>
+        client.call("Maintenance/Snapshot", NO_REQUEST, leastBytes),
+      );
+      await time("HashKV", () => client.call("Maintenance/HashKV", NO_REQUEST));
+      return figures;
+    } finally {
+      client.close();
+      rmSync(target, { recursive: true });
+    }
+  },
+};
