@@ -95,7 +95,7 @@ function Step(props: { button: string; run(): void; children: ComponentChildren 
   );
 }
 
-/** A corruption alarm has member ID 0 if no majority could tell which member is wrong. */
+/** A corruption alarm has member ID 0 if no majority of the hashes agrees. */
 function namesOf({ members }: Cluster, alarms: readonly Alarm[]): string {
   const nameFor = ({ member }: Alarm) =>
     member === "0" ? "the whole cluster" : members.find(({ id }) => id === member)?.name || member;
