@@ -46,6 +46,19 @@ function enumsIn(namespace) {
   );
 }
 
+/** Omits the properties that have their default, which keeps the client library small. */
+function fieldProperties(f) {
+  return [
+    `number: ${f.number}, name: "${f.name}", local: "${f.local}", type: "${f.type}"`,
+    f.repeated && "repeated: true",
+    f.isBigint && "bigint: true",
+    f.hasPresence && "presence: true",
+    f.oneof && `oneof: "${f.oneof}"`,
+    f.isMessage && `message: () => ${f.prefix}messageTypes["${f.refName}"]!`,
+    f.enumRef && `values: ${f.enumRef}`,
+  ].filter(Boolean);
+}
+
 function describe(field, message, packageName, isProto2) {
   field.resolve();
   const resolved = field.resolvedType;
@@ -327,10 +340,7 @@ function generatePackage(namespace, source) {
       `  ${name}: /* @__PURE__ */ new MessageDescriptor(`,
       `    "${fullName}",`,
       `    () => [`,
-      ...fields.map(
-        (f) =>
-          `      { number: ${f.number}, name: "${f.name}", local: "${f.local}", type: "${f.type}", repeated: ${f.repeated}, bigint: ${f.isBigint}, presence: ${f.hasPresence}, oneof: ${f.oneof ? `"${f.oneof}"` : "null"}, message: ${f.isMessage ? `() => ${f.prefix}messageTypes["${f.refName}"]!` : "null"}, values: ${f.enumRef ?? "null"} },`,
-      ),
+      ...fields.map((f) => `      { ${fieldProperties(f).join(", ")} },`),
       `    ],`,
       `    create${name},`,
       `    decode${name},`,

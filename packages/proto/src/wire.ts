@@ -70,19 +70,23 @@ export function isLeftOut(field: FieldDescriptor, value: unknown): boolean {
   }
 }
 
+/** A field as the generated code lists it: without the properties that are false or null. */
+type SparseField = Pick<FieldDescriptor, "number" | "name" | "local" | "type"> &
+  Partial<FieldDescriptor>;
+
 export class MessageDescriptor {
   /** Full name, such as `etcdserverpb.PutRequest`. */
   readonly name: string;
   readonly create: () => object;
   readonly decode: (bytes: Uint8Array) => object;
   readonly encode: (message: object) => Uint8Array;
-  readonly #describeFields: () => readonly FieldDescriptor[];
+  readonly #describeFields: () => readonly SparseField[];
   #fields: readonly FieldDescriptor[] | null = null;
 
   /** @param describeFields - called when they are first asked for: a start needs few of them */
   constructor(
     name: string,
-    describeFields: () => readonly FieldDescriptor[],
+    describeFields: () => readonly SparseField[],
     create: () => object,
     decode: (bytes: Uint8Array) => object,
     encode: (message: object) => Uint8Array,
@@ -96,7 +100,18 @@ export class MessageDescriptor {
 
   /** In declaration order. */
   get fields(): readonly FieldDescriptor[] {
-    this.#fields ??= this.#describeFields();
+    this.#fields ??= this.#describeFields().map((field) => ({
+      number: field.number,
+      name: field.name,
+      local: field.local,
+      type: field.type,
+      repeated: field.repeated ?? false,
+      bigint: field.bigint ?? false,
+      presence: field.presence ?? false,
+      oneof: field.oneof ?? null,
+      message: field.message ?? null,
+      values: field.values ?? null,
+    }));
     return this.#fields;
   }
 }

@@ -52,7 +52,7 @@ export class SimulatedCluster {
     return this.keys.has(`services/web/${id}`);
   }
 
-  /** Advances time in steps of 50 ms until `condition` holds, and returns the elapsed time. */
+  /** Advances time by 50 ms at a time until `condition` holds, and returns the elapsed time. */
   async timeUntil(condition: () => boolean, limitMs = 600_000): Promise<number> {
     for (let elapsedMs = 0; elapsedMs <= limitMs; elapsedMs += 50) {
       if (condition()) return elapsedMs;

@@ -223,7 +223,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   UserAddOptions: /* @__PURE__ */ new MessageDescriptor(
     "authpb.UserAddOptions",
     () => [
-      { number: 1, name: "no_password", local: "noPassword", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "no_password", local: "noPassword", type: "bool" },
     ],
     createUserAddOptions,
     decodeUserAddOptions,
@@ -232,10 +232,10 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   User: /* @__PURE__ */ new MessageDescriptor(
     "authpb.User",
     () => [
-      { number: 1, name: "name", local: "name", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "password", local: "password", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "roles", local: "roles", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "options", local: "options", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["UserAddOptions"]!, values: null },
+      { number: 1, name: "name", local: "name", type: "bytes" },
+      { number: 2, name: "password", local: "password", type: "bytes" },
+      { number: 3, name: "roles", local: "roles", type: "string", repeated: true },
+      { number: 4, name: "options", local: "options", type: "message", presence: true, message: () => messageTypes["UserAddOptions"]! },
     ],
     createUser,
     decodeUser,
@@ -244,9 +244,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Permission: /* @__PURE__ */ new MessageDescriptor(
     "authpb.Permission",
     () => [
-      { number: 1, name: "permType", local: "permType", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: PermissionType },
-      { number: 2, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "range_end", local: "rangeEnd", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "permType", local: "permType", type: "enum", values: PermissionType },
+      { number: 2, name: "key", local: "key", type: "bytes" },
+      { number: 3, name: "range_end", local: "rangeEnd", type: "bytes" },
     ],
     createPermission,
     decodePermission,
@@ -255,8 +255,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Role: /* @__PURE__ */ new MessageDescriptor(
     "authpb.Role",
     () => [
-      { number: 1, name: "name", local: "name", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "keyPermission", local: "keyPermission", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["Permission"]!, values: null },
+      { number: 1, name: "name", local: "name", type: "bytes" },
+      { number: 2, name: "keyPermission", local: "keyPermission", type: "message", repeated: true, message: () => messageTypes["Permission"]! },
     ],
     createRole,
     decodeRole,

@@ -5458,10 +5458,10 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   ResponseHeader: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.ResponseHeader",
     () => [
-      { number: 1, name: "cluster_id", local: "clusterId", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "member_id", local: "memberId", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "revision", local: "revision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "raft_term", local: "raftTerm", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "cluster_id", local: "clusterId", type: "uint64", bigint: true },
+      { number: 2, name: "member_id", local: "memberId", type: "uint64", bigint: true },
+      { number: 3, name: "revision", local: "revision", type: "int64" },
+      { number: 4, name: "raft_term", local: "raftTerm", type: "uint64" },
     ],
     createResponseHeader,
     decodeResponseHeader,
@@ -5470,19 +5470,19 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   RangeRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.RangeRequest",
     () => [
-      { number: 1, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "range_end", local: "rangeEnd", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "limit", local: "limit", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "revision", local: "revision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 5, name: "sort_order", local: "sortOrder", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: SortOrder },
-      { number: 6, name: "sort_target", local: "sortTarget", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: SortTarget },
-      { number: 7, name: "serializable", local: "serializable", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 8, name: "keys_only", local: "keysOnly", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 9, name: "count_only", local: "countOnly", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 10, name: "min_mod_revision", local: "minModRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 11, name: "max_mod_revision", local: "maxModRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 12, name: "min_create_revision", local: "minCreateRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 13, name: "max_create_revision", local: "maxCreateRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "key", local: "key", type: "bytes" },
+      { number: 2, name: "range_end", local: "rangeEnd", type: "bytes" },
+      { number: 3, name: "limit", local: "limit", type: "int64" },
+      { number: 4, name: "revision", local: "revision", type: "int64" },
+      { number: 5, name: "sort_order", local: "sortOrder", type: "enum", values: SortOrder },
+      { number: 6, name: "sort_target", local: "sortTarget", type: "enum", values: SortTarget },
+      { number: 7, name: "serializable", local: "serializable", type: "bool" },
+      { number: 8, name: "keys_only", local: "keysOnly", type: "bool" },
+      { number: 9, name: "count_only", local: "countOnly", type: "bool" },
+      { number: 10, name: "min_mod_revision", local: "minModRevision", type: "int64" },
+      { number: 11, name: "max_mod_revision", local: "maxModRevision", type: "int64" },
+      { number: 12, name: "min_create_revision", local: "minCreateRevision", type: "int64" },
+      { number: 13, name: "max_create_revision", local: "maxCreateRevision", type: "int64" },
     ],
     createRangeRequest,
     decodeRangeRequest,
@@ -5491,10 +5491,10 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   RangeResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.RangeResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "kvs", local: "kvs", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => mvccpb.messageTypes["KeyValue"]!, values: null },
-      { number: 3, name: "more", local: "more", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "count", local: "count", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "kvs", local: "kvs", type: "message", repeated: true, message: () => mvccpb.messageTypes["KeyValue"]! },
+      { number: 3, name: "more", local: "more", type: "bool" },
+      { number: 4, name: "count", local: "count", type: "int64" },
     ],
     createRangeResponse,
     decodeRangeResponse,
@@ -5503,12 +5503,12 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   PutRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.PutRequest",
     () => [
-      { number: 1, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "value", local: "value", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "lease", local: "lease", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "prev_kv", local: "prevKv", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 5, name: "ignore_value", local: "ignoreValue", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 6, name: "ignore_lease", local: "ignoreLease", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "key", local: "key", type: "bytes" },
+      { number: 2, name: "value", local: "value", type: "bytes" },
+      { number: 3, name: "lease", local: "lease", type: "int64", bigint: true },
+      { number: 4, name: "prev_kv", local: "prevKv", type: "bool" },
+      { number: 5, name: "ignore_value", local: "ignoreValue", type: "bool" },
+      { number: 6, name: "ignore_lease", local: "ignoreLease", type: "bool" },
     ],
     createPutRequest,
     decodePutRequest,
@@ -5517,8 +5517,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   PutResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.PutResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "prev_kv", local: "prevKv", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => mvccpb.messageTypes["KeyValue"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "prev_kv", local: "prevKv", type: "message", presence: true, message: () => mvccpb.messageTypes["KeyValue"]! },
     ],
     createPutResponse,
     decodePutResponse,
@@ -5527,9 +5527,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   DeleteRangeRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.DeleteRangeRequest",
     () => [
-      { number: 1, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "range_end", local: "rangeEnd", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "prev_kv", local: "prevKv", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "key", local: "key", type: "bytes" },
+      { number: 2, name: "range_end", local: "rangeEnd", type: "bytes" },
+      { number: 3, name: "prev_kv", local: "prevKv", type: "bool" },
     ],
     createDeleteRangeRequest,
     decodeDeleteRangeRequest,
@@ -5538,9 +5538,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   DeleteRangeResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.DeleteRangeResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "deleted", local: "deleted", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "prev_kvs", local: "prevKvs", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => mvccpb.messageTypes["KeyValue"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "deleted", local: "deleted", type: "int64" },
+      { number: 3, name: "prev_kvs", local: "prevKvs", type: "message", repeated: true, message: () => mvccpb.messageTypes["KeyValue"]! },
     ],
     createDeleteRangeResponse,
     decodeDeleteRangeResponse,
@@ -5549,10 +5549,10 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   RequestOp: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.RequestOp",
     () => [
-      { number: 1, name: "request_range", local: "requestRange", type: "message", repeated: false, bigint: false, presence: true, oneof: "request", message: () => messageTypes["RangeRequest"]!, values: null },
-      { number: 2, name: "request_put", local: "requestPut", type: "message", repeated: false, bigint: false, presence: true, oneof: "request", message: () => messageTypes["PutRequest"]!, values: null },
-      { number: 3, name: "request_delete_range", local: "requestDeleteRange", type: "message", repeated: false, bigint: false, presence: true, oneof: "request", message: () => messageTypes["DeleteRangeRequest"]!, values: null },
-      { number: 4, name: "request_txn", local: "requestTxn", type: "message", repeated: false, bigint: false, presence: true, oneof: "request", message: () => messageTypes["TxnRequest"]!, values: null },
+      { number: 1, name: "request_range", local: "requestRange", type: "message", presence: true, oneof: "request", message: () => messageTypes["RangeRequest"]! },
+      { number: 2, name: "request_put", local: "requestPut", type: "message", presence: true, oneof: "request", message: () => messageTypes["PutRequest"]! },
+      { number: 3, name: "request_delete_range", local: "requestDeleteRange", type: "message", presence: true, oneof: "request", message: () => messageTypes["DeleteRangeRequest"]! },
+      { number: 4, name: "request_txn", local: "requestTxn", type: "message", presence: true, oneof: "request", message: () => messageTypes["TxnRequest"]! },
     ],
     createRequestOp,
     decodeRequestOp,
@@ -5561,10 +5561,10 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   ResponseOp: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.ResponseOp",
     () => [
-      { number: 1, name: "response_range", local: "responseRange", type: "message", repeated: false, bigint: false, presence: true, oneof: "response", message: () => messageTypes["RangeResponse"]!, values: null },
-      { number: 2, name: "response_put", local: "responsePut", type: "message", repeated: false, bigint: false, presence: true, oneof: "response", message: () => messageTypes["PutResponse"]!, values: null },
-      { number: 3, name: "response_delete_range", local: "responseDeleteRange", type: "message", repeated: false, bigint: false, presence: true, oneof: "response", message: () => messageTypes["DeleteRangeResponse"]!, values: null },
-      { number: 4, name: "response_txn", local: "responseTxn", type: "message", repeated: false, bigint: false, presence: true, oneof: "response", message: () => messageTypes["TxnResponse"]!, values: null },
+      { number: 1, name: "response_range", local: "responseRange", type: "message", presence: true, oneof: "response", message: () => messageTypes["RangeResponse"]! },
+      { number: 2, name: "response_put", local: "responsePut", type: "message", presence: true, oneof: "response", message: () => messageTypes["PutResponse"]! },
+      { number: 3, name: "response_delete_range", local: "responseDeleteRange", type: "message", presence: true, oneof: "response", message: () => messageTypes["DeleteRangeResponse"]! },
+      { number: 4, name: "response_txn", local: "responseTxn", type: "message", presence: true, oneof: "response", message: () => messageTypes["TxnResponse"]! },
     ],
     createResponseOp,
     decodeResponseOp,
@@ -5573,15 +5573,15 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Compare: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.Compare",
     () => [
-      { number: 1, name: "result", local: "result", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: CompareResult },
-      { number: 2, name: "target", local: "target", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: CompareTarget },
-      { number: 3, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "version", local: "version", type: "int64", repeated: false, bigint: true, presence: true, oneof: "target_union", message: null, values: null },
-      { number: 5, name: "create_revision", local: "createRevision", type: "int64", repeated: false, bigint: true, presence: true, oneof: "target_union", message: null, values: null },
-      { number: 6, name: "mod_revision", local: "modRevision", type: "int64", repeated: false, bigint: true, presence: true, oneof: "target_union", message: null, values: null },
-      { number: 7, name: "value", local: "value", type: "bytes", repeated: false, bigint: false, presence: true, oneof: "target_union", message: null, values: null },
-      { number: 8, name: "lease", local: "lease", type: "int64", repeated: false, bigint: true, presence: true, oneof: "target_union", message: null, values: null },
-      { number: 64, name: "range_end", local: "rangeEnd", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "result", local: "result", type: "enum", values: CompareResult },
+      { number: 2, name: "target", local: "target", type: "enum", values: CompareTarget },
+      { number: 3, name: "key", local: "key", type: "bytes" },
+      { number: 4, name: "version", local: "version", type: "int64", bigint: true, presence: true, oneof: "target_union" },
+      { number: 5, name: "create_revision", local: "createRevision", type: "int64", bigint: true, presence: true, oneof: "target_union" },
+      { number: 6, name: "mod_revision", local: "modRevision", type: "int64", bigint: true, presence: true, oneof: "target_union" },
+      { number: 7, name: "value", local: "value", type: "bytes", presence: true, oneof: "target_union" },
+      { number: 8, name: "lease", local: "lease", type: "int64", bigint: true, presence: true, oneof: "target_union" },
+      { number: 64, name: "range_end", local: "rangeEnd", type: "bytes" },
     ],
     createCompare,
     decodeCompare,
@@ -5590,9 +5590,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   TxnRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.TxnRequest",
     () => [
-      { number: 1, name: "compare", local: "compare", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["Compare"]!, values: null },
-      { number: 2, name: "success", local: "success", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["RequestOp"]!, values: null },
-      { number: 3, name: "failure", local: "failure", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["RequestOp"]!, values: null },
+      { number: 1, name: "compare", local: "compare", type: "message", repeated: true, message: () => messageTypes["Compare"]! },
+      { number: 2, name: "success", local: "success", type: "message", repeated: true, message: () => messageTypes["RequestOp"]! },
+      { number: 3, name: "failure", local: "failure", type: "message", repeated: true, message: () => messageTypes["RequestOp"]! },
     ],
     createTxnRequest,
     decodeTxnRequest,
@@ -5601,9 +5601,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   TxnResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.TxnResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "succeeded", local: "succeeded", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "responses", local: "responses", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["ResponseOp"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "succeeded", local: "succeeded", type: "bool" },
+      { number: 3, name: "responses", local: "responses", type: "message", repeated: true, message: () => messageTypes["ResponseOp"]! },
     ],
     createTxnResponse,
     decodeTxnResponse,
@@ -5612,8 +5612,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   CompactionRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.CompactionRequest",
     () => [
-      { number: 1, name: "revision", local: "revision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "physical", local: "physical", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "revision", local: "revision", type: "int64" },
+      { number: 2, name: "physical", local: "physical", type: "bool" },
     ],
     createCompactionRequest,
     decodeCompactionRequest,
@@ -5622,7 +5622,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   CompactionResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.CompactionResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createCompactionResponse,
     decodeCompactionResponse,
@@ -5639,7 +5639,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   HashKVRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.HashKVRequest",
     () => [
-      { number: 1, name: "revision", local: "revision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "revision", local: "revision", type: "int64" },
     ],
     createHashKVRequest,
     decodeHashKVRequest,
@@ -5648,10 +5648,10 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   HashKVResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.HashKVResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "hash", local: "hash", type: "uint32", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "compact_revision", local: "compactRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "hash_revision", local: "hashRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "hash", local: "hash", type: "uint32" },
+      { number: 3, name: "compact_revision", local: "compactRevision", type: "int64" },
+      { number: 4, name: "hash_revision", local: "hashRevision", type: "int64" },
     ],
     createHashKVResponse,
     decodeHashKVResponse,
@@ -5660,8 +5660,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   HashResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.HashResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "hash", local: "hash", type: "uint32", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "hash", local: "hash", type: "uint32" },
     ],
     createHashResponse,
     decodeHashResponse,
@@ -5678,11 +5678,11 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   SnapshotResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.SnapshotResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "remaining_bytes", local: "remainingBytes", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "blob", local: "blob", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "version", local: "version", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 1000, name: "omits_v2_data", local: "omitsV2Data", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "remaining_bytes", local: "remainingBytes", type: "uint64" },
+      { number: 3, name: "blob", local: "blob", type: "bytes" },
+      { number: 4, name: "version", local: "version", type: "string" },
+      { number: 1000, name: "omits_v2_data", local: "omitsV2Data", type: "bool" },
     ],
     createSnapshotResponse,
     decodeSnapshotResponse,
@@ -5691,9 +5691,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   WatchRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.WatchRequest",
     () => [
-      { number: 1, name: "create_request", local: "createRequest", type: "message", repeated: false, bigint: false, presence: true, oneof: "request_union", message: () => messageTypes["WatchCreateRequest"]!, values: null },
-      { number: 2, name: "cancel_request", local: "cancelRequest", type: "message", repeated: false, bigint: false, presence: true, oneof: "request_union", message: () => messageTypes["WatchCancelRequest"]!, values: null },
-      { number: 3, name: "progress_request", local: "progressRequest", type: "message", repeated: false, bigint: false, presence: true, oneof: "request_union", message: () => messageTypes["WatchProgressRequest"]!, values: null },
+      { number: 1, name: "create_request", local: "createRequest", type: "message", presence: true, oneof: "request_union", message: () => messageTypes["WatchCreateRequest"]! },
+      { number: 2, name: "cancel_request", local: "cancelRequest", type: "message", presence: true, oneof: "request_union", message: () => messageTypes["WatchCancelRequest"]! },
+      { number: 3, name: "progress_request", local: "progressRequest", type: "message", presence: true, oneof: "request_union", message: () => messageTypes["WatchProgressRequest"]! },
     ],
     createWatchRequest,
     decodeWatchRequest,
@@ -5702,14 +5702,14 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   WatchCreateRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.WatchCreateRequest",
     () => [
-      { number: 1, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "range_end", local: "rangeEnd", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "start_revision", local: "startRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "progress_notify", local: "progressNotify", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 5, name: "filters", local: "filters", type: "enum", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: FilterType },
-      { number: 6, name: "prev_kv", local: "prevKv", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 7, name: "watch_id", local: "watchId", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 8, name: "fragment", local: "fragment", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "key", local: "key", type: "bytes" },
+      { number: 2, name: "range_end", local: "rangeEnd", type: "bytes" },
+      { number: 3, name: "start_revision", local: "startRevision", type: "int64" },
+      { number: 4, name: "progress_notify", local: "progressNotify", type: "bool" },
+      { number: 5, name: "filters", local: "filters", type: "enum", repeated: true, values: FilterType },
+      { number: 6, name: "prev_kv", local: "prevKv", type: "bool" },
+      { number: 7, name: "watch_id", local: "watchId", type: "int64", bigint: true },
+      { number: 8, name: "fragment", local: "fragment", type: "bool" },
     ],
     createWatchCreateRequest,
     decodeWatchCreateRequest,
@@ -5718,7 +5718,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   WatchCancelRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.WatchCancelRequest",
     () => [
-      { number: 1, name: "watch_id", local: "watchId", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "watch_id", local: "watchId", type: "int64", bigint: true },
     ],
     createWatchCancelRequest,
     decodeWatchCancelRequest,
@@ -5735,14 +5735,14 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   WatchResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.WatchResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "watch_id", local: "watchId", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "created", local: "created", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "canceled", local: "canceled", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 5, name: "compact_revision", local: "compactRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 6, name: "cancel_reason", local: "cancelReason", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 7, name: "fragment", local: "fragment", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 11, name: "events", local: "events", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => mvccpb.messageTypes["Event"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "watch_id", local: "watchId", type: "int64", bigint: true },
+      { number: 3, name: "created", local: "created", type: "bool" },
+      { number: 4, name: "canceled", local: "canceled", type: "bool" },
+      { number: 5, name: "compact_revision", local: "compactRevision", type: "int64" },
+      { number: 6, name: "cancel_reason", local: "cancelReason", type: "string" },
+      { number: 7, name: "fragment", local: "fragment", type: "bool" },
+      { number: 11, name: "events", local: "events", type: "message", repeated: true, message: () => mvccpb.messageTypes["Event"]! },
     ],
     createWatchResponse,
     decodeWatchResponse,
@@ -5751,8 +5751,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseGrantRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseGrantRequest",
     () => [
-      { number: 1, name: "TTL", local: "TTL", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "TTL", local: "TTL", type: "int64" },
+      { number: 2, name: "ID", local: "ID", type: "int64", bigint: true },
     ],
     createLeaseGrantRequest,
     decodeLeaseGrantRequest,
@@ -5761,10 +5761,10 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseGrantResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseGrantResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "TTL", local: "TTL", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "error", local: "error", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "ID", local: "ID", type: "int64", bigint: true },
+      { number: 3, name: "TTL", local: "TTL", type: "int64" },
+      { number: 4, name: "error", local: "error", type: "string" },
     ],
     createLeaseGrantResponse,
     decodeLeaseGrantResponse,
@@ -5773,7 +5773,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseRevokeRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseRevokeRequest",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "int64", bigint: true },
     ],
     createLeaseRevokeRequest,
     decodeLeaseRevokeRequest,
@@ -5782,7 +5782,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseRevokeResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseRevokeResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createLeaseRevokeResponse,
     decodeLeaseRevokeResponse,
@@ -5791,8 +5791,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseCheckpoint: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseCheckpoint",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "remaining_TTL", local: "remainingTTL", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "int64", bigint: true },
+      { number: 2, name: "remaining_TTL", local: "remainingTTL", type: "int64" },
     ],
     createLeaseCheckpoint,
     decodeLeaseCheckpoint,
@@ -5801,7 +5801,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseCheckpointRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseCheckpointRequest",
     () => [
-      { number: 1, name: "checkpoints", local: "checkpoints", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["LeaseCheckpoint"]!, values: null },
+      { number: 1, name: "checkpoints", local: "checkpoints", type: "message", repeated: true, message: () => messageTypes["LeaseCheckpoint"]! },
     ],
     createLeaseCheckpointRequest,
     decodeLeaseCheckpointRequest,
@@ -5810,7 +5810,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseCheckpointResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseCheckpointResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createLeaseCheckpointResponse,
     decodeLeaseCheckpointResponse,
@@ -5819,7 +5819,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseKeepAliveRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseKeepAliveRequest",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "int64", bigint: true },
     ],
     createLeaseKeepAliveRequest,
     decodeLeaseKeepAliveRequest,
@@ -5828,9 +5828,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseKeepAliveResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseKeepAliveResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "TTL", local: "TTL", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "ID", local: "ID", type: "int64", bigint: true },
+      { number: 3, name: "TTL", local: "TTL", type: "int64" },
     ],
     createLeaseKeepAliveResponse,
     decodeLeaseKeepAliveResponse,
@@ -5839,8 +5839,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseTimeToLiveRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseTimeToLiveRequest",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "keys", local: "keys", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "int64", bigint: true },
+      { number: 2, name: "keys", local: "keys", type: "bool" },
     ],
     createLeaseTimeToLiveRequest,
     decodeLeaseTimeToLiveRequest,
@@ -5849,11 +5849,11 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseTimeToLiveResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseTimeToLiveResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "TTL", local: "TTL", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "grantedTTL", local: "grantedTTL", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 5, name: "keys", local: "keys", type: "bytes", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "ID", local: "ID", type: "int64", bigint: true },
+      { number: 3, name: "TTL", local: "TTL", type: "int64" },
+      { number: 4, name: "grantedTTL", local: "grantedTTL", type: "int64" },
+      { number: 5, name: "keys", local: "keys", type: "bytes", repeated: true },
     ],
     createLeaseTimeToLiveResponse,
     decodeLeaseTimeToLiveResponse,
@@ -5870,7 +5870,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseStatus: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseStatus",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "int64", bigint: true },
     ],
     createLeaseStatus,
     decodeLeaseStatus,
@@ -5879,8 +5879,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseLeasesResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.LeaseLeasesResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "leases", local: "leases", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["LeaseStatus"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "leases", local: "leases", type: "message", repeated: true, message: () => messageTypes["LeaseStatus"]! },
     ],
     createLeaseLeasesResponse,
     decodeLeaseLeasesResponse,
@@ -5889,11 +5889,11 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Member: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.Member",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "peerURLs", local: "peerURLs", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "clientURLs", local: "clientURLs", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 5, name: "isLearner", local: "isLearner", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "uint64", bigint: true },
+      { number: 2, name: "name", local: "name", type: "string" },
+      { number: 3, name: "peerURLs", local: "peerURLs", type: "string", repeated: true },
+      { number: 4, name: "clientURLs", local: "clientURLs", type: "string", repeated: true },
+      { number: 5, name: "isLearner", local: "isLearner", type: "bool" },
     ],
     createMember,
     decodeMember,
@@ -5902,8 +5902,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberAddRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberAddRequest",
     () => [
-      { number: 1, name: "peerURLs", local: "peerURLs", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "isLearner", local: "isLearner", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "peerURLs", local: "peerURLs", type: "string", repeated: true },
+      { number: 2, name: "isLearner", local: "isLearner", type: "bool" },
     ],
     createMemberAddRequest,
     decodeMemberAddRequest,
@@ -5912,9 +5912,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberAddResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberAddResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "member", local: "member", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["Member"]!, values: null },
-      { number: 3, name: "members", local: "members", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["Member"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "member", local: "member", type: "message", presence: true, message: () => messageTypes["Member"]! },
+      { number: 3, name: "members", local: "members", type: "message", repeated: true, message: () => messageTypes["Member"]! },
     ],
     createMemberAddResponse,
     decodeMemberAddResponse,
@@ -5923,7 +5923,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberRemoveRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberRemoveRequest",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "uint64", bigint: true },
     ],
     createMemberRemoveRequest,
     decodeMemberRemoveRequest,
@@ -5932,8 +5932,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberRemoveResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberRemoveResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "members", local: "members", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["Member"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "members", local: "members", type: "message", repeated: true, message: () => messageTypes["Member"]! },
     ],
     createMemberRemoveResponse,
     decodeMemberRemoveResponse,
@@ -5942,8 +5942,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberUpdateRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberUpdateRequest",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "peerURLs", local: "peerURLs", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "uint64", bigint: true },
+      { number: 2, name: "peerURLs", local: "peerURLs", type: "string", repeated: true },
     ],
     createMemberUpdateRequest,
     decodeMemberUpdateRequest,
@@ -5952,8 +5952,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberUpdateResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberUpdateResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "members", local: "members", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["Member"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "members", local: "members", type: "message", repeated: true, message: () => messageTypes["Member"]! },
     ],
     createMemberUpdateResponse,
     decodeMemberUpdateResponse,
@@ -5962,7 +5962,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberListRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberListRequest",
     () => [
-      { number: 1, name: "linearizable", local: "linearizable", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "linearizable", local: "linearizable", type: "bool" },
     ],
     createMemberListRequest,
     decodeMemberListRequest,
@@ -5971,8 +5971,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberListResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberListResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "members", local: "members", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["Member"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "members", local: "members", type: "message", repeated: true, message: () => messageTypes["Member"]! },
     ],
     createMemberListResponse,
     decodeMemberListResponse,
@@ -5981,7 +5981,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberPromoteRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberPromoteRequest",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "uint64", bigint: true },
     ],
     createMemberPromoteRequest,
     decodeMemberPromoteRequest,
@@ -5990,8 +5990,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MemberPromoteResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MemberPromoteResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "members", local: "members", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["Member"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "members", local: "members", type: "message", repeated: true, message: () => messageTypes["Member"]! },
     ],
     createMemberPromoteResponse,
     decodeMemberPromoteResponse,
@@ -6008,7 +6008,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   DefragmentResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.DefragmentResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createDefragmentResponse,
     decodeDefragmentResponse,
@@ -6017,7 +6017,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MoveLeaderRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MoveLeaderRequest",
     () => [
-      { number: 1, name: "targetID", local: "targetID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "targetID", local: "targetID", type: "uint64", bigint: true },
     ],
     createMoveLeaderRequest,
     decodeMoveLeaderRequest,
@@ -6026,7 +6026,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   MoveLeaderResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.MoveLeaderResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createMoveLeaderResponse,
     decodeMoveLeaderResponse,
@@ -6035,9 +6035,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AlarmRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AlarmRequest",
     () => [
-      { number: 1, name: "action", local: "action", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: AlarmAction },
-      { number: 2, name: "memberID", local: "memberID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "alarm", local: "alarm", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: AlarmType },
+      { number: 1, name: "action", local: "action", type: "enum", values: AlarmAction },
+      { number: 2, name: "memberID", local: "memberID", type: "uint64", bigint: true },
+      { number: 3, name: "alarm", local: "alarm", type: "enum", values: AlarmType },
     ],
     createAlarmRequest,
     decodeAlarmRequest,
@@ -6046,8 +6046,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AlarmMember: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AlarmMember",
     () => [
-      { number: 1, name: "memberID", local: "memberID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "alarm", local: "alarm", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: AlarmType },
+      { number: 1, name: "memberID", local: "memberID", type: "uint64", bigint: true },
+      { number: 2, name: "alarm", local: "alarm", type: "enum", values: AlarmType },
     ],
     createAlarmMember,
     decodeAlarmMember,
@@ -6056,8 +6056,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AlarmResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AlarmResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "alarms", local: "alarms", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => messageTypes["AlarmMember"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "alarms", local: "alarms", type: "message", repeated: true, message: () => messageTypes["AlarmMember"]! },
     ],
     createAlarmResponse,
     decodeAlarmResponse,
@@ -6066,8 +6066,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   DowngradeRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.DowngradeRequest",
     () => [
-      { number: 1, name: "action", local: "action", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: DowngradeAction },
-      { number: 2, name: "version", local: "version", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "action", local: "action", type: "enum", values: DowngradeAction },
+      { number: 2, name: "version", local: "version", type: "string" },
     ],
     createDowngradeRequest,
     decodeDowngradeRequest,
@@ -6076,8 +6076,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   DowngradeResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.DowngradeResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "version", local: "version", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "version", local: "version", type: "string" },
     ],
     createDowngradeResponse,
     decodeDowngradeResponse,
@@ -6086,7 +6086,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   DowngradeVersionTestRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.DowngradeVersionTestRequest",
     () => [
-      { number: 1, name: "ver", local: "ver", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ver", local: "ver", type: "string" },
     ],
     createDowngradeVersionTestRequest,
     decodeDowngradeVersionTestRequest,
@@ -6103,19 +6103,19 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   StatusResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.StatusResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "version", local: "version", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "dbSize", local: "dbSize", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "leader", local: "leader", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 5, name: "raftIndex", local: "raftIndex", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 6, name: "raftTerm", local: "raftTerm", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 7, name: "raftAppliedIndex", local: "raftAppliedIndex", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 8, name: "errors", local: "errors", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 9, name: "dbSizeInUse", local: "dbSizeInUse", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 10, name: "isLearner", local: "isLearner", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 11, name: "storageVersion", local: "storageVersion", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 12, name: "dbSizeQuota", local: "dbSizeQuota", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 13, name: "downgradeInfo", local: "downgradeInfo", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["DowngradeInfo"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "version", local: "version", type: "string" },
+      { number: 3, name: "dbSize", local: "dbSize", type: "int64" },
+      { number: 4, name: "leader", local: "leader", type: "uint64", bigint: true },
+      { number: 5, name: "raftIndex", local: "raftIndex", type: "uint64" },
+      { number: 6, name: "raftTerm", local: "raftTerm", type: "uint64" },
+      { number: 7, name: "raftAppliedIndex", local: "raftAppliedIndex", type: "uint64" },
+      { number: 8, name: "errors", local: "errors", type: "string", repeated: true },
+      { number: 9, name: "dbSizeInUse", local: "dbSizeInUse", type: "int64" },
+      { number: 10, name: "isLearner", local: "isLearner", type: "bool" },
+      { number: 11, name: "storageVersion", local: "storageVersion", type: "string" },
+      { number: 12, name: "dbSizeQuota", local: "dbSizeQuota", type: "int64" },
+      { number: 13, name: "downgradeInfo", local: "downgradeInfo", type: "message", presence: true, message: () => messageTypes["DowngradeInfo"]! },
     ],
     createStatusResponse,
     decodeStatusResponse,
@@ -6124,8 +6124,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   DowngradeInfo: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.DowngradeInfo",
     () => [
-      { number: 1, name: "enabled", local: "enabled", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "targetVersion", local: "targetVersion", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "enabled", local: "enabled", type: "bool" },
+      { number: 2, name: "targetVersion", local: "targetVersion", type: "string" },
     ],
     createDowngradeInfo,
     decodeDowngradeInfo,
@@ -6158,8 +6158,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthenticateRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthenticateRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "password", local: "password", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
+      { number: 2, name: "password", local: "password", type: "string" },
     ],
     createAuthenticateRequest,
     decodeAuthenticateRequest,
@@ -6168,10 +6168,10 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserAddRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserAddRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "password", local: "password", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "options", local: "options", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => authpb.messageTypes["UserAddOptions"]!, values: null },
-      { number: 4, name: "hashedPassword", local: "hashedPassword", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
+      { number: 2, name: "password", local: "password", type: "string" },
+      { number: 3, name: "options", local: "options", type: "message", presence: true, message: () => authpb.messageTypes["UserAddOptions"]! },
+      { number: 4, name: "hashedPassword", local: "hashedPassword", type: "string" },
     ],
     createAuthUserAddRequest,
     decodeAuthUserAddRequest,
@@ -6180,7 +6180,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserGetRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserGetRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
     ],
     createAuthUserGetRequest,
     decodeAuthUserGetRequest,
@@ -6189,7 +6189,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserDeleteRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserDeleteRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
     ],
     createAuthUserDeleteRequest,
     decodeAuthUserDeleteRequest,
@@ -6198,9 +6198,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserChangePasswordRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserChangePasswordRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "password", local: "password", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "hashedPassword", local: "hashedPassword", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
+      { number: 2, name: "password", local: "password", type: "string" },
+      { number: 3, name: "hashedPassword", local: "hashedPassword", type: "string" },
     ],
     createAuthUserChangePasswordRequest,
     decodeAuthUserChangePasswordRequest,
@@ -6209,8 +6209,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserGrantRoleRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserGrantRoleRequest",
     () => [
-      { number: 1, name: "user", local: "user", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "role", local: "role", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "user", local: "user", type: "string" },
+      { number: 2, name: "role", local: "role", type: "string" },
     ],
     createAuthUserGrantRoleRequest,
     decodeAuthUserGrantRoleRequest,
@@ -6219,8 +6219,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserRevokeRoleRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserRevokeRoleRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "role", local: "role", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
+      { number: 2, name: "role", local: "role", type: "string" },
     ],
     createAuthUserRevokeRoleRequest,
     decodeAuthUserRevokeRoleRequest,
@@ -6229,7 +6229,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleAddRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleAddRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
     ],
     createAuthRoleAddRequest,
     decodeAuthRoleAddRequest,
@@ -6238,7 +6238,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleGetRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleGetRequest",
     () => [
-      { number: 1, name: "role", local: "role", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "role", local: "role", type: "string" },
     ],
     createAuthRoleGetRequest,
     decodeAuthRoleGetRequest,
@@ -6263,7 +6263,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleDeleteRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleDeleteRequest",
     () => [
-      { number: 1, name: "role", local: "role", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "role", local: "role", type: "string" },
     ],
     createAuthRoleDeleteRequest,
     decodeAuthRoleDeleteRequest,
@@ -6272,8 +6272,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleGrantPermissionRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleGrantPermissionRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "perm", local: "perm", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => authpb.messageTypes["Permission"]!, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
+      { number: 2, name: "perm", local: "perm", type: "message", presence: true, message: () => authpb.messageTypes["Permission"]! },
     ],
     createAuthRoleGrantPermissionRequest,
     decodeAuthRoleGrantPermissionRequest,
@@ -6282,9 +6282,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleRevokePermissionRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleRevokePermissionRequest",
     () => [
-      { number: 1, name: "role", local: "role", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "range_end", local: "rangeEnd", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "role", local: "role", type: "string" },
+      { number: 2, name: "key", local: "key", type: "bytes" },
+      { number: 3, name: "range_end", local: "rangeEnd", type: "bytes" },
     ],
     createAuthRoleRevokePermissionRequest,
     decodeAuthRoleRevokePermissionRequest,
@@ -6293,7 +6293,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthEnableResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthEnableResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthEnableResponse,
     decodeAuthEnableResponse,
@@ -6302,7 +6302,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthDisableResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthDisableResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthDisableResponse,
     decodeAuthDisableResponse,
@@ -6311,9 +6311,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthStatusResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthStatusResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "enabled", local: "enabled", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "authRevision", local: "authRevision", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "enabled", local: "enabled", type: "bool" },
+      { number: 3, name: "authRevision", local: "authRevision", type: "uint64" },
     ],
     createAuthStatusResponse,
     decodeAuthStatusResponse,
@@ -6322,8 +6322,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthenticateResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthenticateResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "token", local: "token", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "token", local: "token", type: "string" },
     ],
     createAuthenticateResponse,
     decodeAuthenticateResponse,
@@ -6332,7 +6332,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserAddResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserAddResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthUserAddResponse,
     decodeAuthUserAddResponse,
@@ -6341,8 +6341,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserGetResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserGetResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "roles", local: "roles", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "roles", local: "roles", type: "string", repeated: true },
     ],
     createAuthUserGetResponse,
     decodeAuthUserGetResponse,
@@ -6351,7 +6351,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserDeleteResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserDeleteResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthUserDeleteResponse,
     decodeAuthUserDeleteResponse,
@@ -6360,7 +6360,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserChangePasswordResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserChangePasswordResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthUserChangePasswordResponse,
     decodeAuthUserChangePasswordResponse,
@@ -6369,7 +6369,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserGrantRoleResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserGrantRoleResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthUserGrantRoleResponse,
     decodeAuthUserGrantRoleResponse,
@@ -6378,7 +6378,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserRevokeRoleResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserRevokeRoleResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthUserRevokeRoleResponse,
     decodeAuthUserRevokeRoleResponse,
@@ -6387,7 +6387,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleAddResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleAddResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthRoleAddResponse,
     decodeAuthRoleAddResponse,
@@ -6396,8 +6396,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleGetResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleGetResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "perm", local: "perm", type: "message", repeated: true, bigint: false, presence: false, oneof: null, message: () => authpb.messageTypes["Permission"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "perm", local: "perm", type: "message", repeated: true, message: () => authpb.messageTypes["Permission"]! },
     ],
     createAuthRoleGetResponse,
     decodeAuthRoleGetResponse,
@@ -6406,8 +6406,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleListResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleListResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "roles", local: "roles", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "roles", local: "roles", type: "string", repeated: true },
     ],
     createAuthRoleListResponse,
     decodeAuthRoleListResponse,
@@ -6416,8 +6416,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthUserListResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthUserListResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "users", local: "users", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
+      { number: 2, name: "users", local: "users", type: "string", repeated: true },
     ],
     createAuthUserListResponse,
     decodeAuthUserListResponse,
@@ -6426,7 +6426,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleDeleteResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleDeleteResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthRoleDeleteResponse,
     decodeAuthRoleDeleteResponse,
@@ -6435,7 +6435,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleGrantPermissionResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleGrantPermissionResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthRoleGrantPermissionResponse,
     decodeAuthRoleGrantPermissionResponse,
@@ -6444,7 +6444,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   AuthRoleRevokePermissionResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.AuthRoleRevokePermissionResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["ResponseHeader"]! },
     ],
     createAuthRoleRevokePermissionResponse,
     decodeAuthRoleRevokePermissionResponse,
@@ -6453,7 +6453,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   RangeStreamResponse: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.RangeStreamResponse",
     () => [
-      { number: 1, name: "range_response", local: "rangeResponse", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["RangeResponse"]!, values: null },
+      { number: 1, name: "range_response", local: "rangeResponse", type: "message", presence: true, message: () => messageTypes["RangeResponse"]! },
     ],
     createRangeStreamResponse,
     decodeRangeStreamResponse,
@@ -6462,9 +6462,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   RequestHeader: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.RequestHeader",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "username", local: "username", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "auth_revision", local: "authRevision", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "uint64", bigint: true },
+      { number: 2, name: "username", local: "username", type: "string" },
+      { number: 3, name: "auth_revision", local: "authRevision", type: "uint64" },
     ],
     createRequestHeader,
     decodeRequestHeader,
@@ -6473,38 +6473,38 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   InternalRaftRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.InternalRaftRequest",
     () => [
-      { number: 100, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["RequestHeader"]!, values: null },
-      { number: 1, name: "ID", local: "ID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "range", local: "range", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["RangeRequest"]!, values: null },
-      { number: 4, name: "put", local: "put", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["PutRequest"]!, values: null },
-      { number: 5, name: "delete_range", local: "deleteRange", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["DeleteRangeRequest"]!, values: null },
-      { number: 6, name: "txn", local: "txn", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["TxnRequest"]!, values: null },
-      { number: 7, name: "compaction", local: "compaction", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["CompactionRequest"]!, values: null },
-      { number: 8, name: "lease_grant", local: "leaseGrant", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["LeaseGrantRequest"]!, values: null },
-      { number: 9, name: "lease_revoke", local: "leaseRevoke", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["LeaseRevokeRequest"]!, values: null },
-      { number: 10, name: "alarm", local: "alarm", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AlarmRequest"]!, values: null },
-      { number: 11, name: "lease_checkpoint", local: "leaseCheckpoint", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["LeaseCheckpointRequest"]!, values: null },
-      { number: 1000, name: "auth_enable", local: "authEnable", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthEnableRequest"]!, values: null },
-      { number: 1011, name: "auth_disable", local: "authDisable", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthDisableRequest"]!, values: null },
-      { number: 1013, name: "auth_status", local: "authStatus", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthStatusRequest"]!, values: null },
-      { number: 1012, name: "authenticate", local: "authenticate", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["InternalAuthenticateRequest"]!, values: null },
-      { number: 1100, name: "auth_user_add", local: "authUserAdd", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthUserAddRequest"]!, values: null },
-      { number: 1101, name: "auth_user_delete", local: "authUserDelete", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthUserDeleteRequest"]!, values: null },
-      { number: 1102, name: "auth_user_get", local: "authUserGet", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthUserGetRequest"]!, values: null },
-      { number: 1103, name: "auth_user_change_password", local: "authUserChangePassword", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthUserChangePasswordRequest"]!, values: null },
-      { number: 1104, name: "auth_user_grant_role", local: "authUserGrantRole", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthUserGrantRoleRequest"]!, values: null },
-      { number: 1105, name: "auth_user_revoke_role", local: "authUserRevokeRole", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthUserRevokeRoleRequest"]!, values: null },
-      { number: 1106, name: "auth_user_list", local: "authUserList", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthUserListRequest"]!, values: null },
-      { number: 1107, name: "auth_role_list", local: "authRoleList", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthRoleListRequest"]!, values: null },
-      { number: 1200, name: "auth_role_add", local: "authRoleAdd", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthRoleAddRequest"]!, values: null },
-      { number: 1201, name: "auth_role_delete", local: "authRoleDelete", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthRoleDeleteRequest"]!, values: null },
-      { number: 1202, name: "auth_role_get", local: "authRoleGet", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthRoleGetRequest"]!, values: null },
-      { number: 1203, name: "auth_role_grant_permission", local: "authRoleGrantPermission", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthRoleGrantPermissionRequest"]!, values: null },
-      { number: 1204, name: "auth_role_revoke_permission", local: "authRoleRevokePermission", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["AuthRoleRevokePermissionRequest"]!, values: null },
-      { number: 1300, name: "cluster_version_set", local: "clusterVersionSet", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => membershippb.messageTypes["ClusterVersionSetRequest"]!, values: null },
-      { number: 1301, name: "cluster_member_attr_set", local: "clusterMemberAttrSet", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => membershippb.messageTypes["ClusterMemberAttrSetRequest"]!, values: null },
-      { number: 1302, name: "downgrade_info_set", local: "downgradeInfoSet", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => membershippb.messageTypes["DowngradeInfoSetRequest"]!, values: null },
-      { number: 9900, name: "downgrade_version_test", local: "downgradeVersionTest", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["DowngradeVersionTestRequest"]!, values: null },
+      { number: 100, name: "header", local: "header", type: "message", presence: true, message: () => messageTypes["RequestHeader"]! },
+      { number: 1, name: "ID", local: "ID", type: "uint64", bigint: true },
+      { number: 3, name: "range", local: "range", type: "message", presence: true, message: () => messageTypes["RangeRequest"]! },
+      { number: 4, name: "put", local: "put", type: "message", presence: true, message: () => messageTypes["PutRequest"]! },
+      { number: 5, name: "delete_range", local: "deleteRange", type: "message", presence: true, message: () => messageTypes["DeleteRangeRequest"]! },
+      { number: 6, name: "txn", local: "txn", type: "message", presence: true, message: () => messageTypes["TxnRequest"]! },
+      { number: 7, name: "compaction", local: "compaction", type: "message", presence: true, message: () => messageTypes["CompactionRequest"]! },
+      { number: 8, name: "lease_grant", local: "leaseGrant", type: "message", presence: true, message: () => messageTypes["LeaseGrantRequest"]! },
+      { number: 9, name: "lease_revoke", local: "leaseRevoke", type: "message", presence: true, message: () => messageTypes["LeaseRevokeRequest"]! },
+      { number: 10, name: "alarm", local: "alarm", type: "message", presence: true, message: () => messageTypes["AlarmRequest"]! },
+      { number: 11, name: "lease_checkpoint", local: "leaseCheckpoint", type: "message", presence: true, message: () => messageTypes["LeaseCheckpointRequest"]! },
+      { number: 1000, name: "auth_enable", local: "authEnable", type: "message", presence: true, message: () => messageTypes["AuthEnableRequest"]! },
+      { number: 1011, name: "auth_disable", local: "authDisable", type: "message", presence: true, message: () => messageTypes["AuthDisableRequest"]! },
+      { number: 1013, name: "auth_status", local: "authStatus", type: "message", presence: true, message: () => messageTypes["AuthStatusRequest"]! },
+      { number: 1012, name: "authenticate", local: "authenticate", type: "message", presence: true, message: () => messageTypes["InternalAuthenticateRequest"]! },
+      { number: 1100, name: "auth_user_add", local: "authUserAdd", type: "message", presence: true, message: () => messageTypes["AuthUserAddRequest"]! },
+      { number: 1101, name: "auth_user_delete", local: "authUserDelete", type: "message", presence: true, message: () => messageTypes["AuthUserDeleteRequest"]! },
+      { number: 1102, name: "auth_user_get", local: "authUserGet", type: "message", presence: true, message: () => messageTypes["AuthUserGetRequest"]! },
+      { number: 1103, name: "auth_user_change_password", local: "authUserChangePassword", type: "message", presence: true, message: () => messageTypes["AuthUserChangePasswordRequest"]! },
+      { number: 1104, name: "auth_user_grant_role", local: "authUserGrantRole", type: "message", presence: true, message: () => messageTypes["AuthUserGrantRoleRequest"]! },
+      { number: 1105, name: "auth_user_revoke_role", local: "authUserRevokeRole", type: "message", presence: true, message: () => messageTypes["AuthUserRevokeRoleRequest"]! },
+      { number: 1106, name: "auth_user_list", local: "authUserList", type: "message", presence: true, message: () => messageTypes["AuthUserListRequest"]! },
+      { number: 1107, name: "auth_role_list", local: "authRoleList", type: "message", presence: true, message: () => messageTypes["AuthRoleListRequest"]! },
+      { number: 1200, name: "auth_role_add", local: "authRoleAdd", type: "message", presence: true, message: () => messageTypes["AuthRoleAddRequest"]! },
+      { number: 1201, name: "auth_role_delete", local: "authRoleDelete", type: "message", presence: true, message: () => messageTypes["AuthRoleDeleteRequest"]! },
+      { number: 1202, name: "auth_role_get", local: "authRoleGet", type: "message", presence: true, message: () => messageTypes["AuthRoleGetRequest"]! },
+      { number: 1203, name: "auth_role_grant_permission", local: "authRoleGrantPermission", type: "message", presence: true, message: () => messageTypes["AuthRoleGrantPermissionRequest"]! },
+      { number: 1204, name: "auth_role_revoke_permission", local: "authRoleRevokePermission", type: "message", presence: true, message: () => messageTypes["AuthRoleRevokePermissionRequest"]! },
+      { number: 1300, name: "cluster_version_set", local: "clusterVersionSet", type: "message", presence: true, message: () => membershippb.messageTypes["ClusterVersionSetRequest"]! },
+      { number: 1301, name: "cluster_member_attr_set", local: "clusterMemberAttrSet", type: "message", presence: true, message: () => membershippb.messageTypes["ClusterMemberAttrSetRequest"]! },
+      { number: 1302, name: "downgrade_info_set", local: "downgradeInfoSet", type: "message", presence: true, message: () => membershippb.messageTypes["DowngradeInfoSetRequest"]! },
+      { number: 9900, name: "downgrade_version_test", local: "downgradeVersionTest", type: "message", presence: true, message: () => messageTypes["DowngradeVersionTestRequest"]! },
     ],
     createInternalRaftRequest,
     decodeInternalRaftRequest,
@@ -6513,9 +6513,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   InternalAuthenticateRequest: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.InternalAuthenticateRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "password", local: "password", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "simple_token", local: "simpleToken", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
+      { number: 2, name: "password", local: "password", type: "string" },
+      { number: 3, name: "simple_token", local: "simpleToken", type: "string" },
     ],
     createInternalAuthenticateRequest,
     decodeInternalAuthenticateRequest,
@@ -6524,8 +6524,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Metadata: /* @__PURE__ */ new MessageDescriptor(
     "etcdserverpb.Metadata",
     () => [
-      { number: 1, name: "NodeID", local: "NodeID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "ClusterID", local: "ClusterID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "NodeID", local: "NodeID", type: "uint64", bigint: true },
+      { number: 2, name: "ClusterID", local: "ClusterID", type: "uint64", bigint: true },
     ],
     createMetadata,
     decodeMetadata,

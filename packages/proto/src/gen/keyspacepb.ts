@@ -191,11 +191,11 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Node: /* @__PURE__ */ new MessageDescriptor(
     "keyspacepb.Node",
     () => [
-      { number: 1, name: "created_index", local: "createdIndex", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "modified_index", local: "modifiedIndex", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "expiration", local: "expiration", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "is_directory", local: "isDirectory", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 5, name: "value", local: "value", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "created_index", local: "createdIndex", type: "uint64" },
+      { number: 2, name: "modified_index", local: "modifiedIndex", type: "uint64" },
+      { number: 3, name: "expiration", local: "expiration", type: "int64", bigint: true },
+      { number: 4, name: "is_directory", local: "isDirectory", type: "bool" },
+      { number: 5, name: "value", local: "value", type: "bytes" },
     ],
     createNode,
     decodeNode,
@@ -204,11 +204,11 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Event: /* @__PURE__ */ new MessageDescriptor(
     "keyspacepb.Event",
     () => [
-      { number: 1, name: "action", local: "action", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "path", local: "path", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "node", local: "node", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["Node"]!, values: null },
-      { number: 4, name: "previous", local: "previous", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["Node"]!, values: null },
-      { number: 5, name: "is_refresh", local: "isRefresh", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "action", local: "action", type: "string" },
+      { number: 2, name: "path", local: "path", type: "bytes" },
+      { number: 3, name: "node", local: "node", type: "message", presence: true, message: () => messageTypes["Node"]! },
+      { number: 4, name: "previous", local: "previous", type: "message", presence: true, message: () => messageTypes["Node"]! },
+      { number: 5, name: "is_refresh", local: "isRefresh", type: "bool" },
     ],
     createEvent,
     decodeEvent,
@@ -217,8 +217,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   State: /* @__PURE__ */ new MessageDescriptor(
     "keyspacepb.State",
     () => [
-      { number: 1, name: "index", local: "index", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "is_settled", local: "isSettled", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "index", local: "index", type: "uint64" },
+      { number: 2, name: "is_settled", local: "isSettled", type: "bool" },
     ],
     createState,
     decodeState,

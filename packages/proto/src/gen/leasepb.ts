@@ -149,9 +149,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Lease: /* @__PURE__ */ new MessageDescriptor(
     "leasepb.Lease",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "TTL", local: "TTL", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "RemainingTTL", local: "RemainingTTL", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ID", local: "ID", type: "int64", bigint: true },
+      { number: 2, name: "TTL", local: "TTL", type: "int64" },
+      { number: 3, name: "RemainingTTL", local: "RemainingTTL", type: "int64" },
     ],
     createLease,
     decodeLease,
@@ -160,7 +160,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseInternalRequest: /* @__PURE__ */ new MessageDescriptor(
     "leasepb.LeaseInternalRequest",
     () => [
-      { number: 1, name: "LeaseTimeToLiveRequest", local: "LeaseTimeToLiveRequest", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => etcdserverpb.messageTypes["LeaseTimeToLiveRequest"]!, values: null },
+      { number: 1, name: "LeaseTimeToLiveRequest", local: "LeaseTimeToLiveRequest", type: "message", presence: true, message: () => etcdserverpb.messageTypes["LeaseTimeToLiveRequest"]! },
     ],
     createLeaseInternalRequest,
     decodeLeaseInternalRequest,
@@ -169,7 +169,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaseInternalResponse: /* @__PURE__ */ new MessageDescriptor(
     "leasepb.LeaseInternalResponse",
     () => [
-      { number: 1, name: "LeaseTimeToLiveResponse", local: "LeaseTimeToLiveResponse", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => etcdserverpb.messageTypes["LeaseTimeToLiveResponse"]!, values: null },
+      { number: 1, name: "LeaseTimeToLiveResponse", local: "LeaseTimeToLiveResponse", type: "message", presence: true, message: () => etcdserverpb.messageTypes["LeaseTimeToLiveResponse"]! },
     ],
     createLeaseInternalResponse,
     decodeLeaseInternalResponse,

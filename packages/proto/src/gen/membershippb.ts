@@ -301,8 +301,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   RaftAttributes: /* @__PURE__ */ new MessageDescriptor(
     "membershippb.RaftAttributes",
     () => [
-      { number: 1, name: "peer_urls", local: "peerUrls", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "is_learner", local: "isLearner", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "peer_urls", local: "peerUrls", type: "string", repeated: true },
+      { number: 2, name: "is_learner", local: "isLearner", type: "bool" },
     ],
     createRaftAttributes,
     decodeRaftAttributes,
@@ -311,8 +311,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Attributes: /* @__PURE__ */ new MessageDescriptor(
     "membershippb.Attributes",
     () => [
-      { number: 1, name: "name", local: "name", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "client_urls", local: "clientUrls", type: "string", repeated: true, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "string" },
+      { number: 2, name: "client_urls", local: "clientUrls", type: "string", repeated: true },
     ],
     createAttributes,
     decodeAttributes,
@@ -321,9 +321,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Member: /* @__PURE__ */ new MessageDescriptor(
     "membershippb.Member",
     () => [
-      { number: 1, name: "ID", local: "ID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "raft_attributes", local: "raftAttributes", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["RaftAttributes"]!, values: null },
-      { number: 3, name: "member_attributes", local: "memberAttributes", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["Attributes"]!, values: null },
+      { number: 1, name: "ID", local: "ID", type: "uint64", bigint: true },
+      { number: 2, name: "raft_attributes", local: "raftAttributes", type: "message", presence: true, message: () => messageTypes["RaftAttributes"]! },
+      { number: 3, name: "member_attributes", local: "memberAttributes", type: "message", presence: true, message: () => messageTypes["Attributes"]! },
     ],
     createMember,
     decodeMember,
@@ -332,7 +332,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   ClusterVersionSetRequest: /* @__PURE__ */ new MessageDescriptor(
     "membershippb.ClusterVersionSetRequest",
     () => [
-      { number: 1, name: "ver", local: "ver", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "ver", local: "ver", type: "string" },
     ],
     createClusterVersionSetRequest,
     decodeClusterVersionSetRequest,
@@ -341,8 +341,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   ClusterMemberAttrSetRequest: /* @__PURE__ */ new MessageDescriptor(
     "membershippb.ClusterMemberAttrSetRequest",
     () => [
-      { number: 1, name: "member_ID", local: "memberID", type: "uint64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "member_attributes", local: "memberAttributes", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["Attributes"]!, values: null },
+      { number: 1, name: "member_ID", local: "memberID", type: "uint64", bigint: true },
+      { number: 2, name: "member_attributes", local: "memberAttributes", type: "message", presence: true, message: () => messageTypes["Attributes"]! },
     ],
     createClusterMemberAttrSetRequest,
     decodeClusterMemberAttrSetRequest,
@@ -351,8 +351,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   DowngradeInfoSetRequest: /* @__PURE__ */ new MessageDescriptor(
     "membershippb.DowngradeInfoSetRequest",
     () => [
-      { number: 1, name: "enabled", local: "enabled", type: "bool", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "ver", local: "ver", type: "string", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "enabled", local: "enabled", type: "bool" },
+      { number: 2, name: "ver", local: "ver", type: "string" },
     ],
     createDowngradeInfoSetRequest,
     decodeDowngradeInfoSetRequest,

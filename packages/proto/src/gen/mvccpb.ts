@@ -142,12 +142,12 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   KeyValue: /* @__PURE__ */ new MessageDescriptor(
     "mvccpb.KeyValue",
     () => [
-      { number: 1, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "create_revision", local: "createRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "mod_revision", local: "modRevision", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "version", local: "version", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 5, name: "value", local: "value", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 6, name: "lease", local: "lease", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "key", local: "key", type: "bytes" },
+      { number: 2, name: "create_revision", local: "createRevision", type: "int64" },
+      { number: 3, name: "mod_revision", local: "modRevision", type: "int64" },
+      { number: 4, name: "version", local: "version", type: "int64" },
+      { number: 5, name: "value", local: "value", type: "bytes" },
+      { number: 6, name: "lease", local: "lease", type: "int64", bigint: true },
     ],
     createKeyValue,
     decodeKeyValue,
@@ -156,9 +156,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Event: /* @__PURE__ */ new MessageDescriptor(
     "mvccpb.Event",
     () => [
-      { number: 1, name: "type", local: "type", type: "enum", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: EventType },
-      { number: 2, name: "kv", local: "kv", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["KeyValue"]!, values: null },
-      { number: 3, name: "prev_kv", local: "prevKv", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["KeyValue"]!, values: null },
+      { number: 1, name: "type", local: "type", type: "enum", values: EventType },
+      { number: 2, name: "kv", local: "kv", type: "message", presence: true, message: () => messageTypes["KeyValue"]! },
+      { number: 3, name: "prev_kv", local: "prevKv", type: "message", presence: true, message: () => messageTypes["KeyValue"]! },
     ],
     createEvent,
     decodeEvent,

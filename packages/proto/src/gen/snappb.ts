@@ -56,8 +56,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   snapshot: /* @__PURE__ */ new MessageDescriptor(
     "snappb.snapshot",
     () => [
-      { number: 1, name: "crc", local: "crc", type: "uint32", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "data", local: "data", type: "bytes", repeated: false, bigint: false, presence: true, oneof: null, message: null, values: null },
+      { number: 1, name: "crc", local: "crc", type: "uint32" },
+      { number: 2, name: "data", local: "data", type: "bytes", presence: true },
     ],
     createsnapshot,
     decodesnapshot,

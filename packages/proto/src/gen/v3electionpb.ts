@@ -445,9 +445,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   CampaignRequest: /* @__PURE__ */ new MessageDescriptor(
     "v3electionpb.CampaignRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "lease", local: "lease", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "value", local: "value", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "bytes" },
+      { number: 2, name: "lease", local: "lease", type: "int64", bigint: true },
+      { number: 3, name: "value", local: "value", type: "bytes" },
     ],
     createCampaignRequest,
     decodeCampaignRequest,
@@ -456,8 +456,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   CampaignResponse: /* @__PURE__ */ new MessageDescriptor(
     "v3electionpb.CampaignResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => etcdserverpb.messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "leader", local: "leader", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["LeaderKey"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => etcdserverpb.messageTypes["ResponseHeader"]! },
+      { number: 2, name: "leader", local: "leader", type: "message", presence: true, message: () => messageTypes["LeaderKey"]! },
     ],
     createCampaignResponse,
     decodeCampaignResponse,
@@ -466,10 +466,10 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaderKey: /* @__PURE__ */ new MessageDescriptor(
     "v3electionpb.LeaderKey",
     () => [
-      { number: 1, name: "name", local: "name", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "rev", local: "rev", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 4, name: "lease", local: "lease", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "bytes" },
+      { number: 2, name: "key", local: "key", type: "bytes" },
+      { number: 3, name: "rev", local: "rev", type: "int64" },
+      { number: 4, name: "lease", local: "lease", type: "int64", bigint: true },
     ],
     createLeaderKey,
     decodeLeaderKey,
@@ -478,7 +478,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaderRequest: /* @__PURE__ */ new MessageDescriptor(
     "v3electionpb.LeaderRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "bytes" },
     ],
     createLeaderRequest,
     decodeLeaderRequest,
@@ -487,8 +487,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LeaderResponse: /* @__PURE__ */ new MessageDescriptor(
     "v3electionpb.LeaderResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => etcdserverpb.messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "kv", local: "kv", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => mvccpb.messageTypes["KeyValue"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => etcdserverpb.messageTypes["ResponseHeader"]! },
+      { number: 2, name: "kv", local: "kv", type: "message", presence: true, message: () => mvccpb.messageTypes["KeyValue"]! },
     ],
     createLeaderResponse,
     decodeLeaderResponse,
@@ -497,7 +497,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   ResignRequest: /* @__PURE__ */ new MessageDescriptor(
     "v3electionpb.ResignRequest",
     () => [
-      { number: 1, name: "leader", local: "leader", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["LeaderKey"]!, values: null },
+      { number: 1, name: "leader", local: "leader", type: "message", presence: true, message: () => messageTypes["LeaderKey"]! },
     ],
     createResignRequest,
     decodeResignRequest,
@@ -506,7 +506,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   ResignResponse: /* @__PURE__ */ new MessageDescriptor(
     "v3electionpb.ResignResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => etcdserverpb.messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => etcdserverpb.messageTypes["ResponseHeader"]! },
     ],
     createResignResponse,
     decodeResignResponse,
@@ -515,8 +515,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   ProclaimRequest: /* @__PURE__ */ new MessageDescriptor(
     "v3electionpb.ProclaimRequest",
     () => [
-      { number: 1, name: "leader", local: "leader", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => messageTypes["LeaderKey"]!, values: null },
-      { number: 2, name: "value", local: "value", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "leader", local: "leader", type: "message", presence: true, message: () => messageTypes["LeaderKey"]! },
+      { number: 2, name: "value", local: "value", type: "bytes" },
     ],
     createProclaimRequest,
     decodeProclaimRequest,
@@ -525,7 +525,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   ProclaimResponse: /* @__PURE__ */ new MessageDescriptor(
     "v3electionpb.ProclaimResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => etcdserverpb.messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => etcdserverpb.messageTypes["ResponseHeader"]! },
     ],
     createProclaimResponse,
     decodeProclaimResponse,

@@ -193,8 +193,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LockRequest: /* @__PURE__ */ new MessageDescriptor(
     "v3lockpb.LockRequest",
     () => [
-      { number: 1, name: "name", local: "name", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "lease", local: "lease", type: "int64", repeated: false, bigint: true, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "name", local: "name", type: "bytes" },
+      { number: 2, name: "lease", local: "lease", type: "int64", bigint: true },
     ],
     createLockRequest,
     decodeLockRequest,
@@ -203,8 +203,8 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   LockResponse: /* @__PURE__ */ new MessageDescriptor(
     "v3lockpb.LockResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => etcdserverpb.messageTypes["ResponseHeader"]!, values: null },
-      { number: 2, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => etcdserverpb.messageTypes["ResponseHeader"]! },
+      { number: 2, name: "key", local: "key", type: "bytes" },
     ],
     createLockResponse,
     decodeLockResponse,
@@ -213,7 +213,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   UnlockRequest: /* @__PURE__ */ new MessageDescriptor(
     "v3lockpb.UnlockRequest",
     () => [
-      { number: 1, name: "key", local: "key", type: "bytes", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
+      { number: 1, name: "key", local: "key", type: "bytes" },
     ],
     createUnlockRequest,
     decodeUnlockRequest,
@@ -222,7 +222,7 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   UnlockResponse: /* @__PURE__ */ new MessageDescriptor(
     "v3lockpb.UnlockResponse",
     () => [
-      { number: 1, name: "header", local: "header", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => etcdserverpb.messageTypes["ResponseHeader"]!, values: null },
+      { number: 1, name: "header", local: "header", type: "message", presence: true, message: () => etcdserverpb.messageTypes["ResponseHeader"]! },
     ],
     createUnlockResponse,
     decodeUnlockResponse,

@@ -118,9 +118,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Record: /* @__PURE__ */ new MessageDescriptor(
     "walpb.Record",
     () => [
-      { number: 1, name: "type", local: "type", type: "int64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "crc", local: "crc", type: "uint32", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "data", local: "data", type: "bytes", repeated: false, bigint: false, presence: true, oneof: null, message: null, values: null },
+      { number: 1, name: "type", local: "type", type: "int64" },
+      { number: 2, name: "crc", local: "crc", type: "uint32" },
+      { number: 3, name: "data", local: "data", type: "bytes", presence: true },
     ],
     createRecord,
     decodeRecord,
@@ -129,9 +129,9 @@ export const messageTypes: { readonly [name: string]: MessageDescriptor } = {
   Snapshot: /* @__PURE__ */ new MessageDescriptor(
     "walpb.Snapshot",
     () => [
-      { number: 1, name: "index", local: "index", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 2, name: "term", local: "term", type: "uint64", repeated: false, bigint: false, presence: false, oneof: null, message: null, values: null },
-      { number: 3, name: "conf_state", local: "confState", type: "message", repeated: false, bigint: false, presence: true, oneof: null, message: () => raftpb.messageTypes["ConfState"]!, values: null },
+      { number: 1, name: "index", local: "index", type: "uint64" },
+      { number: 2, name: "term", local: "term", type: "uint64" },
+      { number: 3, name: "conf_state", local: "confState", type: "message", presence: true, message: () => raftpb.messageTypes["ConfState"]! },
     ],
     createSnapshot,
     decodeSnapshot,
