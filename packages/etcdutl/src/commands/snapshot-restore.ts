@@ -7,15 +7,13 @@ import {
   Progress,
 } from "@kvorum/command-line";
 import { systemTimers } from "@kvorum/http2";
-import { NodeFileSystem } from "@kvorum/storage";
 import { writeLog } from "../log-line.ts";
-import { newCluster } from "../restore/new-cluster.ts";
-import { checkTargets, leaveMark, restore } from "../restore/restore.ts";
+import { leaveMark, restore } from "../restore/restore.ts";
 import { RestoreError } from "../restore/restore-error.ts";
 import { verifySnapshotChecksum } from "../restore/snapshot-checksum.ts";
 import { foreseen } from "./expected-errors.ts";
 import { databaseArgument, openToRead } from "./open-file.ts";
-import { parseRelease } from "./parse-release.ts";
+import { readRestoreTarget } from "./restore-target.ts";
 
 /** `snapshot restore <file>` */
 export async function run(call: CommandCall): Promise<number> {
@@ -31,25 +29,14 @@ export async function run(call: CommandCall): Promise<number> {
   if (bumpRevision > BigInt(Number.MAX_SAFE_INTEGER)) {
     throw badArguments(`--bump-revision ${bumpRevision} is more than a revision can be`);
   }
-  const target = flags.string("target-version");
-  const release = target === "" ? null : parseRelease(target);
-  const name = flags.string("name");
-  const dataDirectory = flags.string("data-dir") || `${name}.etcd`;
-  const walDirectory = flags.string("wal-dir") || null;
-  const fileSystem = new NodeFileSystem();
   const progress = new Progress(terminal);
   const log = (message: string, fields: Parameters<typeof writeLog>[1]["fields"]): void => {
     progress.end();
     writeLog(terminal, { level: "info", caller: "restore/restore.ts", message, fields });
   };
   try {
-    const cluster = await newCluster({
-      name,
-      initialCluster: flags.string("initial-cluster"),
-      token: flags.string("initial-cluster-token"),
-      peerUrls: flags.list("initial-advertise-peer-urls"),
-    });
-    checkTargets({ fileSystem, dataDirectory, walDirectory });
+    const target = await readRestoreTarget(flags);
+    const { fileSystem, dataDirectory, walDirectory } = target;
     const places = {
       path,
       "wal-dir": walDirectory ?? join(dataDirectory, "member", "wal"),
@@ -80,11 +67,7 @@ export async function run(call: CommandCall): Promise<number> {
       }
       progress.begin(`restoring ${path}`, file.database.sizeInUseBytes);
       await restore(file.database, {
-        fileSystem,
-        dataDirectory,
-        walDirectory,
-        cluster,
-        release,
+        ...target,
         log,
         timers: systemTimers,
         bumpRevision: Number(bumpRevision),

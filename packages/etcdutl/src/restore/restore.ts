@@ -17,10 +17,12 @@ import type { Timers } from "@kvorum/base";
 import { utf8ToBytes } from "@kvorum/base";
 import { etcdserverpb, raftpb } from "@kvorum/proto";
 import {
+  type Amendment,
   BBOLT_FILE,
   EditedView,
   exportBbolt,
   type FileSystem,
+  importBbolt,
   isVacantLogDirectory,
   RESTORED_PART,
   revisionKey,
@@ -31,7 +33,9 @@ import {
   encodeConfChangeContext,
   encodeConfState,
   encodeSnapshotTree,
+  type KeyspaceImage,
   Members,
+  writeKeyspaceImage,
 } from "@kvorum/store";
 import { counted } from "../database/counted-view.ts";
 import { type DatabaseFile, lastRevision } from "../database/database-file.ts";
@@ -41,6 +45,14 @@ import type { LogFields } from "../log-line.ts";
 import { placeOfLog, publish, syncWayTo } from "../publish.ts";
 import type { NewCluster } from "./new-cluster.ts";
 import { RestoreError } from "./restore-error.ts";
+
+export interface RestoreSource extends Pick<DatabaseFile, "view" | "sizeBytes"> {
+  /**
+   * The v2 store, which a snapshot file lacks. Its JSON in the `.snap` file cannot hold values that
+   * are not UTF-8, so the database is then written in Kvorum's format, unless a release is given.
+   */
+  readonly keyspace?: KeyspaceImage;
+}
 
 export interface RestoreOptions {
   readonly fileSystem: FileSystem;
@@ -102,7 +114,7 @@ export function leaveMark({
 }
 
 /** @throws CorruptionError or StorageError, after removing any partial output. */
-export async function restore(database: DatabaseFile, options: RestoreOptions): Promise<void> {
+export async function restore(database: RestoreSource, options: RestoreOptions): Promise<void> {
   const { fileSystem, cluster } = options;
   const dataDirectory = resolve(options.dataDirectory);
   const building = join(dataDirectory, RESTORED_PART);
@@ -130,14 +142,18 @@ export async function restore(database: DatabaseFile, options: RestoreOptions): 
       edited.delete("meta", utf8ToBytes("term"));
       edited.delete("meta", utf8ToBytes("confState"));
     }
-    await exportBbolt({
-      view: counted(edited, options.onProgress),
-      fileSystem,
-      path: join(snapDirectory, BBOLT_FILE),
-      timers: options.timers,
-    });
+    const file = { fileSystem, path: join(snapDirectory, BBOLT_FILE), timers: options.timers };
+    await exportBbolt({ ...file, view: counted(edited, options.onProgress) });
+    const { keyspace = null } = database;
+    const isNative = keyspace !== null && options.release === null;
+    if (isNative) {
+      const amend: Amendment = (backend) => writeKeyspaceImage(backend, keyspace);
+      await importBbolt({ ...file, directory: snapDirectory, amend });
+      fileSystem.remove(file.path);
+    }
+    const membership = { members: cluster.members, removedIds: [], clusterVersion: null };
     new SnapshotFiles({ fileSystem, directory: snapDirectory }).save({
-      data: encodeSnapshotTree({ members: cluster.members, removedIds: [], clusterVersion: null }),
+      data: encodeSnapshotTree(membership, isNative ? null : keyspace),
       metadata: { index, term: TERM, confState: { ...raftpb.createConfState(), voters } },
     });
     writeLog(options, buildingLog);

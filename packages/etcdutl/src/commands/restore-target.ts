@@ -1,0 +1,32 @@
+/** The flags that say what a restore creates. `kvorum backup restore` has the same ones. */
+
+import type { FlagSet } from "@kvorum/command-line";
+import { NodeFileSystem } from "@kvorum/storage";
+import { newCluster } from "../restore/new-cluster.ts";
+import { checkTargets, type RestoreOptions } from "../restore/restore.ts";
+import { parseRelease } from "./parse-release.ts";
+
+export type RestoreTarget = Pick<
+  RestoreOptions,
+  "fileSystem" | "dataDirectory" | "walDirectory" | "cluster" | "release"
+>;
+
+/** Rejects if a flag is invalid or a target directory is not empty. */
+export async function readRestoreTarget(flags: FlagSet): Promise<RestoreTarget> {
+  const version = flags.string("target-version");
+  const name = flags.string("name");
+  const target = {
+    fileSystem: new NodeFileSystem(),
+    release: version === "" ? null : parseRelease(version),
+    dataDirectory: flags.string("data-dir") || `${name}.etcd`,
+    walDirectory: flags.string("wal-dir") || null,
+    cluster: await newCluster({
+      name,
+      initialCluster: flags.string("initial-cluster"),
+      token: flags.string("initial-cluster-token"),
+      peerUrls: flags.list("initial-advertise-peer-urls"),
+    }),
+  };
+  checkTargets(target);
+  return target;
+}
