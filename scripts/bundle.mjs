@@ -54,6 +54,7 @@ const lateParts = {
 /** Bundles that the commands load: worker threads, offline tools and the lazily loaded modules. */
 const parts = {
   "reader-thread": "member/dist/reads/reader-thread.js",
+  "backup-process": "backup/dist/writer/main.js",
   "etcdutl-functions": "etcdutl/dist/index.js",
   ...lateParts,
 };

@@ -30,6 +30,7 @@ const layers = {
   library: { pure: false, imports: ["base", "net", "proto", "recipes", "catalog", "client"] },
   diagnosis: { pure: false, imports: ["base", "client"] },
   telemetry: { pure: false, imports: ["base"] },
+  backup: { pure: false, imports: ["base", "proto", "storage", "store"] },
   member: {
     pure: false,
     imports: ["base", "proto", "raft", "store", "storage", "telemetry", "peer"],
@@ -61,6 +62,7 @@ const layers = {
       "net",
       "proto",
       "http2",
+      "backup",
       "catalog",
       "client",
       "diagnosis",
@@ -112,7 +114,7 @@ const layers = {
     pure: false,
     imports: [
       ...["base", "net", "proto", "http2", "client", "library", "telemetry", "storage", "store"],
-      ...["catalog", "command-line", "diagnosis", "etcdctl", "etcdutl", "extensions"],
+      ...["catalog", "command-line", "diagnosis", "backup", "etcdctl", "etcdutl", "extensions"],
     ],
   },
   // Runs in a browser. Its dependencies are compiled into the assets.

@@ -88,6 +88,7 @@ export {
   skipWithoutShared,
 } from "./process/shared-files.ts";
 export { TemporaryDirectory } from "./process/temporary-directory.ts";
+export { stretched } from "./process/time-limits.ts";
 export {
   type CallOptions,
   etcdMethod,

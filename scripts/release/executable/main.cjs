@@ -55,6 +55,8 @@ function runCommand(command, args) {
 const args = process.argv.slice(2);
 try {
   if (basename(process.execPath) === "node") runScript(args);
+  // A member starts its backup processes as `node SCRIPT ROLE`.
+  else if (/^\/.*\/dist\/backup-process\.cjs$/.test(args[0] ?? "")) runScript(args);
   // etcd re-executes itself, as `node SCRIPT ARGUMENTS`, to size its heap.
   else if (/^\/.*\/bin\/etcd$/.test(args[0] ?? "")) runCommand("etcd", args.slice(1));
   else runCommand(commandOf(process.argv0) ?? commandOf(process.execPath) ?? "kvorum", args);

@@ -1,0 +1,143 @@
+/** Reads the objects of an archive and verifies their checksums. */
+
+import { createHash } from "node:crypto";
+import { chunksOf, type Destination } from "../destination/destination.ts";
+import { ObjectError, orObjectError } from "../errors.ts";
+import {
+  checkStored,
+  decodeMetadata,
+  type Manifest,
+  type Point,
+  type SegmentHeader,
+} from "../format/metadata.ts";
+import { fullDataName, manifestName, type ParsedName, parseName } from "../format/names.ts";
+import { checkSegment, decodeSegmentHeader, type Segment } from "../format/segment.ts";
+import { CONCURRENT_READS, HEADER_BYTES } from "../limits.ts";
+import type { Chain, SegmentFile } from "./chains.ts";
+
+type Listed = ParsedName & { readonly name: string; readonly sizeBytes: number };
+
+/** Methods reject with an ObjectError if an object is missing or corrupt. */
+export class Archive {
+  readonly destination: Destination;
+  /** The age private keys. */
+  readonly identities: readonly string[];
+
+  constructor(destination: Destination, identities: readonly string[] = []) {
+    this.destination = destination;
+    this.identities = identities;
+  }
+
+  /** Returns the chains in the order in which they started. Ignores foreign files. */
+  async chains(): Promise<Chain[]> {
+    const byChain = new Map<string, Listed[]>();
+    for (const { name, sizeBytes } of await this.destination.list()) {
+      const parsed = parseName(name);
+      if (parsed === null) continue;
+      if (!byChain.has(parsed.chain)) byChain.set(parsed.chain, []);
+      byChain.get(parsed.chain)!.push({ ...parsed, name, sizeBytes });
+    }
+    const chains: Chain[] = [];
+    for (const name of [...byChain.keys()].sort()) {
+      chains.push(await this.#readChain(name, byChain.get(name)!));
+    }
+    return chains;
+  }
+
+  async #readChain(name: string, objects: Listed[]): Promise<Chain> {
+    objects.sort((a, b) => a.index - b.index);
+    const fulls: Manifest[] = [];
+    const problems: ObjectError[] = [];
+    const manifests = objects.filter(({ kind }) => kind === "manifest");
+    for await (const full of readAhead(manifests, ({ index }) => this.manifest(name, index))) {
+      if (full instanceof ObjectError) problems.push(full);
+      else if (full !== null) fulls.push(full);
+    }
+    const segments = objects.flatMap((object): SegmentFile[] =>
+      object.kind === "segment"
+        ? [
+            {
+              name: object.name,
+              first: object.first,
+              last: object.index,
+              sizeBytes: object.sizeBytes,
+            },
+          ]
+        : [],
+    );
+    const end = await this.#endOf(fulls.at(-1), segments);
+    const strays = objects.filter(
+      ({ kind, index }) =>
+        kind === "partial" || (kind === "full-data" && !fulls.some((full) => full.index === index)),
+    );
+    const sizeBytes = objects.reduce((sum, object) => sum + object.sizeBytes, 0);
+    segments.sort((a, b) => a.first - b.first || b.last - a.last);
+    return { name, fulls, segments, strays, problems, end, sizeBytes };
+  }
+
+  /** @param segments - sorted by last index. */
+  async #endOf(full: Manifest | undefined, segments: SegmentFile[]): Promise<Point | null> {
+    const index = Math.max(full?.index ?? 0, segments.at(-1)?.last ?? 0);
+    for (const segment of segments.toReversed()) {
+      if (segment.last <= (full?.index ?? 0)) break;
+      const header = await orObjectError(this.header(segment.name));
+      // A corrupt segment still extends the chain, so that a restore reports it.
+      if (header instanceof ObjectError) continue;
+      return { index, revision: header.revisions[1], timeMs: header.timeMs };
+    }
+    return full === undefined ? null : { index, revision: full.revision, timeMs: full.timeMs };
+  }
+
+  /** Returns null if the manifest does not exist. */
+  async manifest(chain: string, index: number): Promise<Manifest | null> {
+    const name = manifestName(chain, index);
+    const bytes = await this.destination.read(name, 0, HEADER_BYTES);
+    if (bytes === null) return null;
+    const manifest = decodeMetadata<Manifest>(name, bytes);
+    const original = manifestName(manifest.chain, manifest.index);
+    if (original !== name) throw new ObjectError(name, `is corrupt: it is a copy of ${original}`);
+    return manifest;
+  }
+
+  async header(name: string): Promise<SegmentHeader> {
+    const bytes = await this.destination.read(name, 0, HEADER_BYTES);
+    if (bytes === null) throw new ObjectError(name, "is missing");
+    return decodeSegmentHeader(name, bytes);
+  }
+
+  async segment(name: string): Promise<Segment> {
+    const chunks: Buffer[] = [];
+    for await (const chunk of chunksOf(this.destination, name)) chunks.push(chunk);
+    return checkSegment(name, Buffer.concat(chunks));
+  }
+
+  /** Yields a file of a full snapshot as stored. The checksum is verified after the last chunk. */
+  async *fullData(full: Manifest, part: "db" | "v2"): AsyncIterable<Buffer> {
+    const name = fullDataName(full, part);
+    const hash = createHash("sha256");
+    let sizeBytes = 0;
+    for await (const chunk of chunksOf(this.destination, name)) {
+      hash.update(chunk);
+      sizeBytes += chunk.length;
+      yield chunk;
+    }
+    checkStored(name, { sizeBytes, sha256: hash.digest("hex") }, full[part]);
+  }
+
+  async checkFull(full: Manifest): Promise<void> {
+    for (const part of ["db", "v2"] as const) {
+      for await (const _chunk of this.fullData(full, part));
+    }
+  }
+}
+
+/** Yields the result of `read` for each item in order, reading several concurrently. */
+export async function* readAhead<Item, Result>(
+  items: readonly Item[],
+  read: (item: Item) => Promise<Result>,
+): AsyncIterable<Result | ObjectError> {
+  for (let start = 0; start < items.length; start += CONCURRENT_READS) {
+    const batch = items.slice(start, start + CONCURRENT_READS);
+    yield* await Promise.all(batch.map((item) => orObjectError(read(item))));
+  }
+}

@@ -1,0 +1,114 @@
+/** The contents of an archive, and how its chains relate to each other. */
+
+import type { ObjectError } from "../errors.ts";
+import type { Manifest, Point } from "../format/metadata.ts";
+import { segmentName } from "../format/names.ts";
+
+export interface SegmentFile {
+  readonly name: string;
+  readonly first: number;
+  readonly last: number;
+  readonly sizeBytes: number;
+}
+
+/** Full snapshots and segments of one history. */
+export interface Chain {
+  readonly name: string;
+  /** Sorted by index. */
+  readonly fulls: readonly Manifest[];
+  /** Sorted by first index. Segments from two writers may overlap. */
+  readonly segments: readonly SegmentFile[];
+  /** Files of full snapshots that have no readable manifest, and of interrupted writes. */
+  readonly strays: readonly { readonly name: string; readonly index: number }[];
+  /** The manifests that could not be read. */
+  readonly problems: readonly ObjectError[];
+  /** The newest state. Null if no metadata is readable. */
+  readonly end: Point | null;
+  readonly sizeBytes: number;
+}
+
+/** A chain that has at least one full snapshot. */
+export interface UsableChain extends Chain {
+  readonly fulls: readonly [Manifest, ...Manifest[]];
+  readonly end: Point;
+}
+
+/** A run of entries that no segment contains. Both indexes are inclusive. */
+export interface Gap {
+  readonly first: number;
+  readonly last: number;
+}
+
+export function isUsable(chain: Chain): chain is UsableChain {
+  return chain.fulls.length > 0 && chain.end !== null;
+}
+
+export const clusterOf = (chain: UsableChain): string => chain.fulls[0].clusterId;
+
+/**
+ * Returns a chain that started after `chain` ended, with a lower revision or another cluster ID.
+ * The cluster may have been emptied by accident, so `chain` may hold the only copy of its data.
+ */
+export function resetAfter(
+  chain: UsableChain,
+  chains: readonly UsableChain[],
+): UsableChain | undefined {
+  return chains.find((other) => {
+    const start = other.fulls[0].chainStart;
+    if (other === chain || start.timeMs < chain.end.timeMs) return false;
+    return clusterOf(other) !== clusterOf(chain) || start.revision < chain.end.revision;
+  });
+}
+
+/** Returns a full snapshot of another chain that makes `chain` obsolete from `timeMs` onwards. */
+export function supersedingFull(
+  chain: UsableChain,
+  chains: readonly UsableChain[],
+  timeMs: number,
+): Manifest | undefined {
+  if (resetAfter(chain, chains) !== undefined) return undefined;
+  return chains
+    .filter((other) => other !== chain && clusterOf(other) === clusterOf(chain))
+    .flatMap(({ fulls }) => fulls)
+    .findLast(
+      (full) =>
+        full.timeMs > chain.end.timeMs &&
+        full.timeMs <= timeMs &&
+        full.revision >= chain.end.revision,
+    );
+}
+
+/** Returns the gaps between the chain's first full snapshot and its end. */
+export function gapsOf({ fulls, segments, end }: UsableChain): Gap[] {
+  const gaps: Gap[] = [];
+  let next = fulls[0].index + 1;
+  for (const { first, last } of [...segments, { first: end.index + 1, last: end.index }]) {
+    if (first > next) gaps.push({ first: next, last: first - 1 });
+    next = Math.max(next, last + 1);
+  }
+  return gaps;
+}
+
+/** The name that a single segment would have if it filled the gap. */
+export function gapName(chain: Chain, { first, last }: Gap): string {
+  return segmentName(chain.name, first, last);
+}
+
+/** Retention may have removed anything up to this index. */
+export function expiredIndex({ fulls }: Chain, nowMs: number): number {
+  const windowMs = Math.min(...fulls.map(({ retentionMs }) => retentionMs));
+  return fulls.findLast(({ timeMs }) => timeMs <= nowMs - windowMs)?.index ?? 0;
+}
+
+/** Returns the inclusive ranges of indexes that can be restored, judging by the object names. */
+export function restorableRanges(chain: UsableChain): { from: Manifest; lastIndex: number }[] {
+  const gaps = gapsOf(chain);
+  const ranges: { from: Manifest; lastIndex: number }[] = [];
+  for (const from of chain.fulls) {
+    if (from.index <= (ranges.at(-1)?.lastIndex ?? -1)) continue;
+    const gap = gaps.find(({ last }) => last > from.index);
+    const lastIndex = gap === undefined ? chain.end.index : Math.max(from.index, gap.first - 1);
+    ranges.push({ from, lastIndex });
+  }
+  return ranges;
+}

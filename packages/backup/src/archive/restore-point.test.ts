@@ -1,0 +1,77 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { manifestName } from "../format/names.ts";
+import { HOUR_MS, SketchedArchive } from "../testing/sketched-archive.ts";
+import { findRestorePoint, type Target } from "./restore-point.ts";
+
+const LATEST: Target = { kind: "latest" };
+const at = (value: number): Target => ({ kind: "time", value });
+
+async function find({ archive }: SketchedArchive, target: Target, chainName = "") {
+  const { chain, stop } = await findRestorePoint(
+    archive,
+    await archive.chains(),
+    target,
+    chainName,
+  );
+  return [chain.name, stop.value];
+}
+
+test("a time selects the last mark that is not after it", async () => {
+  const sketch = new SketchedArchive();
+  const chain = sketch.startChain();
+  const startMs = sketch.timeMs;
+  for (let i = 0; i < 20; i++) sketch.segment(10, 1);
+  assert.deepEqual(await find(sketch, at(startMs + 12 * HOUR_MS - 1)), [chain, 115]);
+  assert.deepEqual(await find(sketch, at(startMs + 12 * HOUR_MS)), [chain, 125]);
+  assert.deepEqual(await find(sketch, at(startMs + 99 * HOUR_MS)), [chain, 205]);
+  await assert.rejects(find(sketch, at(startMs - 1)), /does not contain time .*\n.*from index 5 /);
+});
+
+test("a time in a gap is an error that names the last restorable point", async () => {
+  const sketch = new SketchedArchive();
+  const first = sketch.startChain();
+  sketch.segment(10, 1);
+  const lost = sketch.segment(10, 1);
+  sketch.segment(10, 1);
+  sketch.write(10, 2);
+  const second = sketch.startChain();
+  const betweenChains = at(sketch.timeMs - HOUR_MS);
+  await assert.rejects(
+    find(sketch, betweenChains),
+    new RegExp(`has a gap .* --index 35 --chain ${first}`),
+  );
+  assert.deepEqual(await find(sketch, LATEST), [second, 45]);
+  sketch.destination.objects.delete(lost);
+  await assert.rejects(
+    find(sketch, betweenChains),
+    new RegExp(`${lost} is missing.*index 15 \\(revision 11\\)`),
+  );
+});
+
+test("after a cluster was emptied, the chain must be named", async () => {
+  const sketch = new SketchedArchive();
+  const first = sketch.startChain();
+  sketch.segment(10, 1);
+  Object.assign(sketch, { index: 5, revision: 1 });
+  sketch.startChain();
+  sketch.segment(50, 1);
+  sketch.full();
+  await assert.rejects(
+    find(sketch, LATEST),
+    /2 chains match the latest state; select one with --chain/,
+  );
+  await assert.rejects(find(sketch, { kind: "revision", value: 3 }), /2 chains match revision 3/);
+  assert.deepEqual(await find(sketch, LATEST, first), [first, 15]);
+  await assert.rejects(find(sketch, LATEST, "typo"), /there is no chain "typo"/);
+});
+
+test("a newer chain without its snapshot is reported instead of restoring older data", async () => {
+  const sketch = new SketchedArchive();
+  sketch.startChain();
+  sketch.segment(10, 1);
+  const second = sketch.startChain();
+  sketch.segment(10, 1);
+  sketch.destination.objects.delete(manifestName(second, 15));
+  await assert.rejects(find(sketch, LATEST), new RegExp(`chain ${second} has no full snapshot`));
+});

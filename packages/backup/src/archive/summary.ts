@@ -1,0 +1,83 @@
+/** Describes an archive for `kvorum backup list` and the API. */
+
+import { ObjectError, orObjectError } from "../errors.ts";
+import type { Manifest, Point } from "../format/metadata.ts";
+import type { Archive } from "./archive.ts";
+import { type Chain, isUsable, resetAfter, restorableRanges, type UsableChain } from "./chains.ts";
+
+export interface PointSummary {
+  readonly index: number;
+  readonly revision: number;
+  /** RFC 3339, in UTC. */
+  readonly time: string;
+}
+
+export interface FullSummary extends PointSummary {
+  readonly keys: number;
+  readonly sizeBytes: number;
+  readonly encrypted: boolean;
+}
+
+export interface ChainSummary {
+  readonly name: string;
+  /** Null if the chain has no readable full snapshot, like `memberId`. */
+  readonly clusterId: string | null;
+  readonly memberId: string | null;
+  /** The ranges that can be restored, judging by the object names. Both ends are inclusive. */
+  readonly ranges: readonly { readonly from: PointSummary; readonly to: PointSummary }[];
+  readonly fulls: readonly FullSummary[];
+  readonly segments: number;
+  readonly sizeBytes: number;
+  /** Retention skips the chain, because the revision went back or the cluster ID changed after it. */
+  readonly protected: boolean;
+  readonly problems: readonly string[];
+}
+
+export function summarizePoint({ index, revision, timeMs }: Point): PointSummary {
+  return { index, revision, time: new Date(timeMs).toISOString() };
+}
+
+export function summarizeFull(full: Manifest): FullSummary {
+  return {
+    ...summarizePoint(full),
+    keys: full.keysCount,
+    sizeBytes: full.db.sizeBytes + full.v2.sizeBytes,
+    encrypted: full.recipients.length > 0,
+  };
+}
+
+export async function summarize(
+  archive: Archive,
+  chains: readonly Chain[],
+): Promise<ChainSummary[]> {
+  const usable = chains.filter(isUsable);
+  const summaries: ChainSummary[] = [];
+  for (const chain of chains) {
+    summaries.push({
+      name: chain.name,
+      clusterId: chain.fulls[0]?.clusterId ?? null,
+      memberId: chain.fulls.at(-1)?.memberId ?? null,
+      ranges: isUsable(chain) ? await rangesOf(archive, chain) : [],
+      fulls: chain.fulls.map(summarizeFull),
+      segments: chain.segments.length,
+      sizeBytes: chain.sizeBytes,
+      protected: isUsable(chain) && resetAfter(chain, usable) !== undefined,
+      problems: chain.problems.map(({ message }) => message),
+    });
+  }
+  return summaries;
+}
+
+async function rangesOf(archive: Archive, chain: UsableChain): Promise<ChainSummary["ranges"]> {
+  const ranges = [];
+  for (const { from, lastIndex } of restorableRanges(chain)) {
+    let to: Point = lastIndex === chain.end.index ? chain.end : from;
+    const segment = chain.segments.find(({ last }) => last === lastIndex && last > to.index);
+    const header = segment && (await orObjectError(archive.header(segment.name)));
+    if (header !== undefined && !(header instanceof ObjectError)) {
+      to = { index: lastIndex, revision: header.revisions[1], timeMs: header.timeMs };
+    }
+    ranges.push({ from: summarizePoint(from), to: summarizePoint(to) });
+  }
+  return ranges;
+}

@@ -1,0 +1,35 @@
+/** Where an archive is stored. Names are relative and use `/`. Objects are never modified. */
+
+import { ObjectError } from "../errors.ts";
+import { CHUNK_BYTES } from "../limits.ts";
+
+export interface ListedObject {
+  readonly name: string;
+  readonly sizeBytes: number;
+}
+
+export type Source = AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+
+/** Methods reject with an Error that names the cause if the destination is unavailable. */
+export interface Destination {
+  readonly url: string;
+  /** Lists all objects, in any order. The listing may lag behind writes. */
+  list(): Promise<ListedObject[]>;
+  /** Returns fewer than `length` bytes only at the end, and null if the object does not exist. */
+  read(name: string, offset: number, length: number): Promise<Buffer | null>;
+  /** Stores an object atomically and durably. Returns false if it is known to exist already. */
+  create(name: string, source: Source): Promise<boolean>;
+  /** Succeeds if the object does not exist. */
+  remove(name: string): Promise<void>;
+  close(): void;
+}
+
+/** @throws ObjectError if the object does not exist. */
+export async function* chunksOf(destination: Destination, name: string): AsyncIterable<Buffer> {
+  for (let offset = 0; ; offset += CHUNK_BYTES) {
+    const chunk = await destination.read(name, offset, CHUNK_BYTES);
+    if (chunk === null) throw new ObjectError(name, "is missing");
+    yield chunk;
+    if (chunk.length < CHUNK_BYTES) return;
+  }
+}

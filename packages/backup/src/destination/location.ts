@@ -1,0 +1,58 @@
+/** Parses the URL of an archive. */
+
+import { isAbsolute, resolve } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { BackupError } from "../errors.ts";
+
+export type Location = { readonly url: string } & (
+  | { readonly kind: "directory"; readonly path: string }
+  /** `prefix` is empty or ends with a slash. */
+  | { readonly kind: "s3"; readonly bucket: string; readonly prefix: string }
+);
+
+/** Empty strings select the defaults. */
+export interface S3Settings {
+  readonly endpoint: string;
+  readonly region: string;
+  readonly isPathStyle: boolean;
+  readonly caFile: string;
+  readonly credentialsFile: string;
+  readonly credentialsCommand: string;
+}
+
+const FORMS = "use file:///DIRECTORY or s3://BUCKET/PREFIX";
+
+/** Also accepts a plain directory path. @throws BackupError */
+export function parseLocation(text: string): Location {
+  if (/^[a-z0-9]+:\/\/[^/]*:.*@/i.test(text)) {
+    throw new BackupError("the backup URL must not contain credentials");
+  }
+  const invalid = (reason: string) =>
+    new BackupError(`invalid backup URL ${JSON.stringify(text)}: ${reason}`);
+  const s3 = /^s3:\/\/([^/]*)(.*)$/is.exec(text);
+  if (s3 !== null) {
+    const [, bucket = "", path = ""] = s3;
+    if (!/^[A-Za-z0-9][\w.-]+$/.test(bucket)) {
+      throw invalid("it must start with a bucket name; the endpoint has a separate flag");
+    }
+    const parts = path.split("/").filter((part) => part !== "");
+    if (/[?#\p{Cc}]/u.test(path) || parts.some((part) => part === "." || part === "..")) {
+      throw invalid("the prefix must not contain ?, #, control characters, or . and .. segments");
+    }
+    const prefix = parts.map((part) => `${part}/`).join("");
+    return { kind: "s3", bucket, prefix, url: ["s3:/", bucket, ...parts].join("/") };
+  }
+  let path = text;
+  if (/^file:/i.test(text)) {
+    if (!/^file:\/\/\/[^?#]*$/i.test(text)) throw invalid(`the path must be absolute; ${FORMS}`);
+    try {
+      path = fileURLToPath(text);
+    } catch {
+      throw invalid("it has an invalid percent escape");
+    }
+  } else if (text === "" || text.startsWith("~") || (!isAbsolute(text) && text.includes(":"))) {
+    throw invalid(FORMS);
+  }
+  path = resolve(path);
+  return { kind: "directory", path, url: pathToFileURL(path).href };
+}

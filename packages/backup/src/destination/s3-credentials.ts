@@ -1,0 +1,139 @@
+/**
+ * S3 credentials from a file, a command or the environment. No metadata service is ever contacted.
+ * Error messages never quote the source, which contains secrets.
+ */
+
+import { exec } from "node:child_process";
+import { readFile } from "node:fs/promises";
+import { decodeTextFile } from "@kvorum/base";
+import { BackupError, messageOf } from "../errors.ts";
+import { CREDENTIALS_TIMEOUT_MS } from "../limits.ts";
+import type { S3Settings } from "./location.ts";
+
+export interface Credentials {
+  readonly accessKeyId: string;
+  readonly secretAccessKey: string;
+  readonly sessionToken?: string;
+}
+
+export type Environment = Readonly<Record<string, string | undefined>>;
+
+export interface CredentialsSource {
+  get(): Promise<Credentials>;
+  /** Discards cached credentials after the server has rejected them. */
+  invalidate(): void;
+}
+
+/** Temporary credentials are renewed this long before they expire. */
+const RENEWAL_MARGIN_MS = 5 * 60_000;
+
+/** Rejects with a BackupError if the settings are invalid. Does not run the command yet. */
+export async function openCredentials(
+  { credentialsFile: path, credentialsCommand: command }: S3Settings,
+  environment: Environment,
+): Promise<CredentialsSource> {
+  if (path !== "" && command !== "") {
+    throw new BackupError("set either an S3 credentials file or a credentials command, not both");
+  }
+  if (command !== "") return commandSource(command, environment);
+  const get =
+    path === ""
+      ? async () => fromEnvironment(environment)
+      : () => fromFile(path, environment["AWS_PROFILE"] || "default");
+  await get();
+  return { get, invalidate() {} };
+}
+
+function credentialsOf(id: unknown, secret: unknown, token: unknown): Credentials | null {
+  const isSet = (value: unknown): value is string => typeof value === "string" && value !== "";
+  if (!isSet(id) || !isSet(secret)) return null;
+  // A secret that was created with `echo` ends with a newline.
+  const keys = { accessKeyId: id.trim(), secretAccessKey: secret.trim() };
+  return isSet(token) ? { ...keys, sessionToken: token.trim() } : keys;
+}
+
+function fromEnvironment(environment: Environment): Credentials {
+  const credentials = credentialsOf(
+    environment["AWS_ACCESS_KEY_ID"],
+    environment["AWS_SECRET_ACCESS_KEY"],
+    environment["AWS_SESSION_TOKEN"],
+  );
+  if (credentials !== null) return credentials;
+  throw new BackupError(
+    "no S3 credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or pass a credentials file or command",
+  );
+}
+
+/** Reads the format of ~/.aws/credentials. Settings before the first section are the default. */
+async function fromFile(path: string, profile: string): Promise<Credentials> {
+  let text: string;
+  try {
+    text = decodeTextFile(await readFile(path));
+  } catch (error) {
+    throw new BackupError(`S3 credentials file ${path}: ${messageOf(error)}`);
+  }
+  const values = new Map<string, string>();
+  let section = "default";
+  for (const line of text.split("\n").map((raw) => raw.replace(/\s[#;].*/s, "").trim())) {
+    section = /^\[\s*(?:profile\s+)?(.*?)\s*\]$/.exec(line)?.[1] ?? section;
+    const setting = /^(?:export\s+)?(\w+)\s*=\s*(["']?)(.*)\2$/.exec(line);
+    if (setting !== null && section === profile) values.set(setting[1]!.toLowerCase(), setting[3]!);
+  }
+  const credentials = credentialsOf(
+    values.get("aws_access_key_id"),
+    values.get("aws_secret_access_key"),
+    values.get("aws_session_token"),
+  );
+  if (credentials !== null) return credentials;
+  throw new BackupError(
+    `S3 credentials file ${path}: profile [${profile}] must set aws_access_key_id and aws_secret_access_key`,
+  );
+}
+
+function commandSource(command: string, environment: Environment): CredentialsSource {
+  let current: Promise<Credentials> | null = null;
+  let renewAtMs = Number.POSITIVE_INFINITY;
+  const renew = async (): Promise<Credentials> => {
+    renewAtMs = Number.POSITIVE_INFINITY;
+    try {
+      const fields = await runCommand(command, environment);
+      const { AccessKeyId, SecretAccessKey, SessionToken, Expiration } = fields;
+      const credentials = credentialsOf(AccessKeyId, SecretAccessKey, SessionToken);
+      if (credentials === null) {
+        throw new BackupError(
+          "the S3 credentials command printed no AccessKeyId or SecretAccessKey",
+        );
+      }
+      if (typeof Expiration === "string") renewAtMs = Date.parse(Expiration) - RENEWAL_MARGIN_MS;
+      return credentials;
+    } catch (error) {
+      current = null;
+      throw error;
+    }
+  };
+  return {
+    get() {
+      if (current === null || Date.now() >= renewAtMs) current = renew();
+      return current;
+    },
+    invalidate() {
+      current = null;
+    },
+  };
+}
+
+function runCommand(command: string, env: Environment): Promise<Record<string, unknown>> {
+  const options = { env, timeout: CREDENTIALS_TIMEOUT_MS, killSignal: "SIGKILL" } as const;
+  return new Promise((resolve, reject) => {
+    const fail = (problem: string) =>
+      reject(new BackupError(`the S3 credentials command ${problem}`));
+    exec(command, options, (error, output) => {
+      if (error !== null) return fail(error.killed ? "timed out" : `exited with ${error.code}`);
+      try {
+        resolve({ ...JSON.parse(output) });
+      } catch {
+        fail("did not print JSON");
+      }
+    }).stdin?.end();
+  });
+}

@@ -1,0 +1,171 @@
+/** The S3 client against a scripted server, for the failures that a real one does not produce on demand. */
+
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { writeFileSync } from "node:fs";
+import { createServer, type IncomingMessage } from "node:http";
+import type { AddressInfo } from "node:net";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { TemporaryDirectory } from "@kvorum/testkit";
+import { CHUNK_BYTES } from "../limits.ts";
+import { parseLocation, type S3Settings } from "./location.ts";
+import { openDestination } from "./open-destination.ts";
+import { bucketAddress } from "./s3-client.ts";
+import { openCredentials } from "./s3-credentials.ts";
+
+const DEFAULTS: S3Settings = {
+  endpoint: "",
+  region: "",
+  isPathStyle: false,
+  caFile: "",
+  credentialsFile: "",
+  credentialsCommand: "",
+};
+const environment = {
+  AWS_ACCESS_KEY_ID: "id",
+  AWS_SECRET_ACCESS_KEY: "secret",
+  AWS_SESSION_TOKEN: "token",
+};
+const failure = (code: string) =>
+  `<Error><Code>${code}</Code><Message>It&apos;s bad</Message></Error>`;
+
+async function scripted(
+  t: TestContext,
+  respond: (request: IncomingMessage, count: number) => [number, string],
+) {
+  const requests: IncomingMessage[] = [];
+  const server = createServer((request, response) => {
+    request.resume().on("end", () => {
+      const [status, body] = respond(request, requests.push(request));
+      response.writeHead(status, { ETag: '"tag"' }).end(body);
+    });
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const s3 = {
+    ...DEFAULTS,
+    endpoint: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+  };
+  const destination = await openDestination({
+    location: parseLocation("s3://bucket/a&b"),
+    s3,
+    environment,
+  });
+  t.after(() => {
+    destination.close();
+    server.close();
+  });
+  return { destination, requests };
+}
+
+test("a write signs its payload, and is retried after a server error", async (t) => {
+  const { destination, requests } = await scripted(t, (_, count) =>
+    count === 1 ? [503, failure("SlowDown")] : [200, ""],
+  );
+  assert.equal(await destination.create("x", [Buffer.from("abc")]), true);
+  const { url, headers } = requests[1]!;
+  assert.equal(url, "/bucket/a%26b/x");
+  assert.match(`${headers["x-amz-content-sha256"]}`, /^ba7816bf/);
+  assert.deepEqual(
+    [
+      headers["content-md5"],
+      headers["content-length"],
+      headers["x-amz-security-token"],
+      headers["if-none-match"],
+    ],
+    ["kAFQmDzST7DWlj99KOF/cg==", "3", "token", "*"],
+  );
+});
+
+test("If-None-Match is dropped if the server does not implement it", async (t) => {
+  const { destination, requests } = await scripted(t, ({ headers }) =>
+    headers["if-none-match"] ? [501, failure("NotImplemented")] : [200, ""],
+  );
+  await destination.create("x", [Buffer.from("1")]);
+  await destination.create("y", [Buffer.from("2")]);
+  assert.deepEqual(
+    requests.map(({ headers }) => headers["if-none-match"]),
+    ["*", undefined, undefined],
+  );
+});
+
+test("an upload that fails with status 200 and an error body is aborted", async (t) => {
+  const { destination, requests } = await scripted(t, ({ method, url }) => {
+    if (url!.includes("uploads=")) return [200, "<UploadId>u1</UploadId>"];
+    return [200, method === "POST" ? failure("InternalError") : ""];
+  });
+  await assert.rejects(
+    destination.create("x", [Buffer.alloc(CHUNK_BYTES + 1)]),
+    /200 InternalError: It's bad/,
+  );
+  assert.equal(requests.filter(({ method }) => method === "PUT").length, 2);
+  assert.equal(
+    `${requests.at(-1)!.method} ${requests.at(-1)!.url}`,
+    "DELETE /bucket/a%26b/x?uploadId=u1",
+  );
+});
+
+test("a listing follows continuation tokens", async (t) => {
+  const page = (key: string, next: string) =>
+    `<ListBucketResult><IsTruncated>${next !== ""}</IsTruncated><NextContinuationToken>${next}</NextContinuationToken><Contents><Key>a&amp;b/${key}</Key><Size>3</Size></Contents></ListBucketResult>`;
+  const { destination, requests } = await scripted(t, (_, count) => [
+    200,
+    count === 1 ? page("x", "t+1=") : page("y", ""),
+  ]);
+  assert.deepEqual(await destination.list(), [
+    { name: "x", sizeBytes: 3 },
+    { name: "y", sizeBytes: 3 },
+  ]);
+  assert.match(requests[1]!.url!, /continuation-token=t%2B1%3D/);
+});
+
+test("a permanent error is reported without a retry, and a missing bucket is not a missing object", async (t) => {
+  const { destination, requests } = await scripted(t, (_, count) =>
+    count === 1 ? [403, failure("RequestTimeTooSkewed")] : [404, failure("NoSuchBucket")],
+  );
+  await assert.rejects(
+    destination.read("x", 0, 1),
+    /403 RequestTimeTooSkewed.*check this host's clock/,
+  );
+  await assert.rejects(destination.read("x", 0, 1), /NoSuchBucket/);
+  assert.equal(requests.length, 2);
+});
+
+test("the bucket is a subdomain unless the host or the settings rule that out", () => {
+  const urlOf = (bucket: string, settings: Partial<S3Settings>) =>
+    bucketAddress(bucket, { ...DEFAULTS, endpoint: "https://s3.example.com", ...settings }, {}).url;
+  assert.equal(urlOf("b", {}), "https://b.s3.example.com");
+  assert.equal(urlOf("b.c", {}), "https://s3.example.com/b.c");
+  assert.equal(urlOf("b", { isPathStyle: true }), "https://s3.example.com/b");
+  assert.equal(urlOf("b", { endpoint: "http://minio:9000/" }), "http://minio:9000/b");
+  assert.throws(() => urlOf("b", { endpoint: "minio:9000" }), /must have the form/);
+});
+
+test("a credentials file may have any common encoding, and is read again after a change", async () => {
+  using directory = TemporaryDirectory.create({ name: "credentials" });
+  const credentialsFile = join(directory.path, "credentials");
+  const text = (id: string) =>
+    `\ufeff[other]\r\naws_access_key_id=no\r\n[default]\r\naws_access_key_id = ${id} # old\r\naws_secret_access_key="s/+"\r\n`;
+  writeFileSync(credentialsFile, text("one"));
+  const source = await openCredentials({ ...DEFAULTS, credentialsFile }, {});
+  assert.deepEqual(await source.get(), { accessKeyId: "one", secretAccessKey: "s/+" });
+  writeFileSync(credentialsFile, text("two"), "utf16le");
+  assert.equal((await source.get()).accessKeyId, "two");
+  await assert.rejects(
+    openCredentials({ ...DEFAULTS, credentialsFile }, { AWS_PROFILE: "other" }),
+    /profile \[other\] must set/,
+  );
+  await assert.rejects(openCredentials(DEFAULTS, {}), /no S3 credentials/);
+});
+
+test("a credentials command runs again only when its credentials are about to expire", async () => {
+  const idsFrom = async (expiration: string) => {
+    const credentialsCommand = `echo '{"AccessKeyId":"'$$'","SecretAccessKey":"s","Expiration":"${expiration}"}'`;
+    const source = await openCredentials({ ...DEFAULTS, credentialsCommand }, {});
+    return new Set([(await source.get()).accessKeyId, (await source.get()).accessKeyId]).size;
+  };
+  assert.equal(await idsFrom("2999-01-01T00:00:00Z"), 1);
+  assert.equal(await idsFrom("2001-01-01T00:00:00Z"), 2);
+  const broken = await openCredentials({ ...DEFAULTS, credentialsCommand: "echo secret" }, {});
+  await assert.rejects(broken.get(), { message: "the S3 credentials command did not print JSON" });
+});

@@ -1,0 +1,164 @@
+/** An archive below a prefix of an S3 bucket. */
+
+import { BackupError, messageOf } from "../errors.ts";
+import { CHUNK_BYTES, S3_CONCURRENT_PARTS, S3_PARTS } from "../limits.ts";
+import type { Destination, ListedObject, Source } from "./destination.ts";
+import { type S3Client, S3Error, type S3Request, xmlElements, xmlValues } from "./s3-client.ts";
+
+export class S3Destination implements Destination {
+  readonly url: string;
+  readonly #prefix: string;
+  readonly #client: S3Client;
+  /** Cleared once the server has rejected `If-None-Match`. */
+  #hasConditionalWrites = true;
+
+  constructor(location: { url: string; prefix: string }, client: S3Client) {
+    this.url = location.url;
+    this.#prefix = location.prefix;
+    this.#client = client;
+  }
+
+  async list(): Promise<ListedObject[]> {
+    const objects: ListedObject[] = [];
+    const query: Record<string, string> = { "list-type": "2", prefix: this.#prefix };
+    for (;;) {
+      const xml = (await this.#client.send({ method: "GET", key: "", query })).body.toString();
+      if (!xml.includes("<ListBucketResult")) {
+        throw new BackupError(`${this.url}: the endpoint did not return an S3 listing`);
+      }
+      for (const object of xmlElements(xml, "Contents")) {
+        const name = (xmlValues(object, "Key")[0] ?? "").slice(this.#prefix.length);
+        objects.push({ name, sizeBytes: Number(xmlValues(object, "Size")[0]) });
+      }
+      if (xmlValues(xml, "IsTruncated")[0] !== "true") return objects;
+      const [token] = xmlValues(xml, "NextContinuationToken");
+      if (token === undefined || token === query["continuation-token"]) {
+        throw new BackupError(`${this.url}: a truncated listing has no new continuation token`);
+      }
+      query["continuation-token"] = token;
+    }
+  }
+
+  async read(name: string, offset: number, length: number): Promise<Buffer | null> {
+    const key = this.#prefix + name;
+    const headers = { Range: `bytes=${offset}-${offset + length - 1}` };
+    try {
+      const { status, body } = await this.#client.send({ method: "GET", key, headers });
+      return status === 206 ? body : body.subarray(offset, offset + length);
+    } catch (error) {
+      if (!(error instanceof S3Error)) throw error;
+      if (error.status === 416) return Buffer.alloc(0);
+      if (error.status === 404 && error.code !== "NoSuchBucket") return null;
+      throw error;
+    }
+  }
+
+  async create(name: string, source: Source): Promise<boolean> {
+    const key = this.#prefix + name;
+    const parts = partsOf(source);
+    try {
+      const first = (await parts.next()).value ?? Buffer.alloc(0);
+      if (first.length < CHUNK_BYTES)
+        return await this.#createOnce({ method: "PUT", key, body: first });
+      return await this.#upload(key, first, parts);
+    } finally {
+      await parts.return();
+    }
+  }
+
+  async remove(name: string): Promise<void> {
+    try {
+      await this.#client.send({ method: "DELETE", key: this.#prefix + name });
+    } catch (error) {
+      if (!(error instanceof S3Error && error.code === "NoSuchKey")) throw error;
+    }
+  }
+
+  close(): void {
+    this.#client.close();
+  }
+
+  /** Sends a request that creates an object. Returns false if the object exists. */
+  async #createOnce(request: S3Request): Promise<boolean> {
+    const isConditional = this.#hasConditionalWrites;
+    try {
+      await this.#client.send(
+        isConditional ? { ...request, headers: { "If-None-Match": "*" } } : request,
+      );
+      return true;
+    } catch (error) {
+      if (!(error instanceof S3Error) || !isConditional) throw error;
+      if (error.status === 412) return false;
+      if (error.status !== 501 && error.status !== 400) throw error;
+      await this.#client.send(request);
+      this.#hasConditionalWrites = false;
+      return true;
+    }
+  }
+
+  async #upload(key: string, first: Buffer, rest: AsyncIterable<Buffer>): Promise<boolean> {
+    const client = this.#client;
+    const started = await client.send({
+      method: "POST",
+      key,
+      query: { uploads: "" },
+      body: Buffer.alloc(0),
+    });
+    const [uploadId] = xmlValues(started.body.toString(), "UploadId");
+    if (uploadId === undefined)
+      throw new BackupError(`${this.url}: the server returned no upload ID`);
+    const abort = () => client.send({ method: "DELETE", key, query: { uploadId } });
+    const uploads: Promise<string>[] = [];
+    const startPart = (body: Buffer): void => {
+      const partNumber = String(uploads.length + 1);
+      const upload = client
+        .send({ method: "PUT", key, query: { partNumber, uploadId }, body })
+        .then(
+          ({ headers }) =>
+            `<Part><PartNumber>${partNumber}</PartNumber><ETag>${headers.etag}</ETag></Part>`,
+        );
+      // The failure is handled when the part is awaited below.
+      upload.catch(() => {});
+      uploads.push(upload);
+    };
+    try {
+      startPart(first);
+      for await (const part of rest) {
+        if (uploads.length === S3_PARTS) throw new BackupError(`${key} is too large for S3`);
+        await uploads.at(-S3_CONCURRENT_PARTS);
+        startPart(part);
+      }
+      const list = (await Promise.all(uploads)).join("");
+      const body = Buffer.from(`<CompleteMultipartUpload>${list}</CompleteMultipartUpload>`);
+      if (await this.#createOnce({ method: "POST", key, query: { uploadId }, body })) return true;
+    } catch (error) {
+      // The parts of an unfinished upload are billed until it is aborted.
+      await Promise.allSettled(uploads);
+      await abort().catch((cause: unknown) => {
+        throw new BackupError(
+          `${messageOf(error)}; the upload was not aborted: ${messageOf(cause)}`,
+        );
+      });
+      throw error;
+    }
+    await abort();
+    return false;
+  }
+}
+
+/** Yields parts of exactly CHUNK_BYTES, except for the last. Some services require equal sizes. */
+async function* partsOf(source: Source): AsyncGenerator<Buffer, void> {
+  let chunks: Uint8Array[] = [];
+  let sizeBytes = 0;
+  for await (const chunk of source) {
+    chunks.push(chunk);
+    sizeBytes += chunk.length;
+    while (sizeBytes >= CHUNK_BYTES) {
+      const joined = Buffer.concat(chunks);
+      yield joined.subarray(0, CHUNK_BYTES);
+      chunks = [joined.subarray(CHUNK_BYTES)];
+      sizeBytes -= CHUNK_BYTES;
+    }
+  }
+  if (sizeBytes > 0) yield Buffer.concat(chunks);
+}

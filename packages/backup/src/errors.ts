@@ -1,0 +1,32 @@
+/** An expected failure, with a message for the operator. */
+export class BackupError extends Error {
+  override readonly name: string = "BackupError";
+}
+
+/** An object of the archive is missing or corrupt. The destination itself works. */
+export class ObjectError extends BackupError {
+  override readonly name = "ObjectError";
+  readonly object: string;
+
+  /** @param problem - completes a sentence that starts with the object's name. */
+  constructor(object: string, problem: string) {
+    super(`${object} ${problem}`);
+    this.object = object;
+  }
+}
+
+export function messageOf(error: unknown): string {
+  // A connection that fails on every address of a host has no message of its own.
+  if (error instanceof AggregateError) return error.errors.map(messageOf).join("; ");
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Resolves with an ObjectError instead of rejecting with it. */
+export async function orObjectError<Result>(work: Promise<Result>): Promise<Result | ObjectError> {
+  try {
+    return await work;
+  } catch (error) {
+    if (error instanceof ObjectError) return error;
+    throw error;
+  }
+}

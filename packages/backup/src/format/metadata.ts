@@ -1,0 +1,137 @@
+/**
+ * The clear-text metadata of an archive: the manifest of a full snapshot and the header of a
+ * segment. Both are JSON objects with a format version and a checksum. They contain no keys or values.
+ */
+
+import { createHash } from "node:crypto";
+import { BackupError, ObjectError } from "../errors.ts";
+
+export const FORMAT_VERSION = 1;
+
+/** A state of the cluster: the entries up to `index` had been applied at `timeMs`. */
+export interface Point {
+  readonly index: number;
+  readonly revision: number;
+  /** Unix time in milliseconds. */
+  readonly timeMs: number;
+}
+
+/** Identifies a history by its last non-empty entry. */
+export interface Anchor {
+  readonly index: number;
+  readonly sha256: string;
+}
+
+/** The member's settings that affect the result of applying an entry. */
+export interface ApplySettings {
+  readonly minLeaseTtlSeconds: number;
+  readonly maxLearners: number;
+}
+
+/** The figures that a replay must reproduce. */
+export interface StateDigest {
+  readonly revision: number;
+  readonly compactRevision: number;
+  readonly hashKv: number;
+  readonly leasesSha256: string;
+  readonly authRevision: number;
+  readonly v2Index: number;
+  readonly v2Sha256: string;
+}
+
+/** Describes an object as it is stored, after compression and encryption. */
+export interface StoredFile {
+  readonly sizeBytes: number;
+  readonly sha256: string;
+}
+
+export interface Manifest extends Point {
+  readonly chain: string;
+  /** The chain's first full snapshot, which retention may have removed. */
+  readonly chainStart: Point;
+  /** In hexadecimal, like `memberId`. */
+  readonly clusterId: string;
+  readonly memberId: string;
+  readonly term: number;
+  readonly anchor: Anchor | null;
+  /** The writer's retention window. Readers use it to distinguish expired from missing objects. */
+  readonly retentionMs: number;
+  /** Empty if the files are not encrypted. */
+  readonly recipients: readonly string[];
+  readonly state: StateDigest;
+  readonly keysCount: number;
+  /** The size of the unpacked database. */
+  readonly databaseBytes: number;
+  readonly db: StoredFile;
+  readonly v2: StoredFile;
+}
+
+export interface SegmentHeader {
+  readonly chain: string;
+  readonly clusterId: string;
+  /** Inclusive, like `last`. */
+  readonly first: number;
+  readonly last: number;
+  readonly lastTerm: number;
+  /** Bounds on the revisions before the first and after the last entry. Exact at a time mark. */
+  readonly revisions: readonly [lowest: number, highest: number];
+  /** A time at which all entries had been applied. */
+  readonly timeMs: number;
+  readonly marks: readonly (readonly [index: number, revision: number, timeMs: number])[];
+  readonly anchor: Anchor | null;
+  /** The chain's newest full snapshot when the segment was written. */
+  readonly fullIndex: number;
+  readonly applySettings: ApplySettings;
+  readonly isEncrypted: boolean;
+  readonly body: StoredFile;
+}
+
+export function sha256Of(data: Uint8Array | string): string {
+  return createHash("sha256").update(data).digest("hex");
+}
+
+/** Returns one line of JSON. */
+export function encodeMetadata(fields: Manifest | SegmentHeader): Buffer {
+  const content = { format: FORMAT_VERSION, ...fields };
+  const checksum = sha256Of(JSON.stringify(content));
+  return Buffer.from(`${JSON.stringify({ ...content, checksum })}\n`);
+}
+
+/** @throws ObjectError if it is corrupt; BackupError if a later release wrote it. */
+export function decodeMetadata<Fields extends Manifest | SegmentHeader>(
+  object: string,
+  bytes: Buffer,
+): Fields {
+  let parsed: Record<string, unknown>;
+  try {
+    parsed = { ...JSON.parse(bytes.toString()) };
+  } catch {
+    throw new ObjectError(object, "is corrupt: its metadata is truncated or not JSON");
+  }
+  const { checksum, ...content } = parsed;
+  if (checksum !== sha256Of(JSON.stringify(content))) {
+    throw new ObjectError(object, "is corrupt: its metadata does not match its checksum");
+  }
+  const { format, ...fields } = content;
+  if (format !== FORMAT_VERSION) {
+    throw new BackupError(
+      `${object} has format version ${JSON.stringify(format)}, but this release supports only version ${FORMAT_VERSION}; upgrade Kvorum`,
+    );
+  }
+  return fields as unknown as Fields;
+}
+
+/** @throws ObjectError unless `actual` matches `expected`. */
+export function checkStored(object: string, actual: StoredFile, expected: StoredFile): void {
+  if (actual.sizeBytes < expected.sizeBytes) {
+    const missing = expected.sizeBytes - actual.sizeBytes;
+    throw new ObjectError(object, `is truncated: ${missing} bytes are missing`);
+  }
+  if (actual.sha256 !== expected.sha256) {
+    throw new ObjectError(object, "is corrupt: its contents do not match its checksum");
+  }
+}
+
+export function describePoint({ index, revision }: Pick<Point, "index" | "revision">): string {
+  return `index ${index} (revision ${revision})`;
+}

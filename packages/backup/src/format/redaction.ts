@@ -1,0 +1,62 @@
+/** Keeps credentials out of the archive. */
+
+import { createHash } from "node:crypto";
+import { createRequire } from "node:module";
+import { etcdserverpb, raftpb } from "@kvorum/proto";
+import { AuthField, type CommittedEntry, EntryParser } from "@kvorum/store";
+import type * as bcryptLibrary from "@node-rs/bcrypt";
+import type { Anchor } from "./metadata.ts";
+
+/** etcd's default. */
+const BCRYPT_COST = 10;
+
+export function hashPassword(password: string): Uint8Array {
+  const bcrypt: typeof bcryptLibrary = createRequire(import.meta.url)("@node-rs/bcrypt");
+  return new TextEncoder().encode(bcrypt.hashSync(password, BCRYPT_COST));
+}
+
+/** Returns the number of the entry's request if it belongs to the Auth service, otherwise 0. */
+function authFieldOf({ Type, Data }: raftpb.Entry, parser: EntryParser): number {
+  if (Type !== raftpb.EntryType.EntryNormal || Data === null || Data.length === 0) return 0;
+  parser.parse(Data);
+  const { field } = parser;
+  return field >= AuthField.ENABLE && field <= AuthField.ROLE_REVOKE_PERMISSION ? field : 0;
+}
+
+/**
+ * Returns the entries as they are archived. A login carries a token and changes nothing that is
+ * stored, so it becomes empty. Plaintext passwords, which etcd 3.4 writes to the log, are hashed.
+ */
+export function redact(entries: readonly raftpb.Entry[]): CommittedEntry[] {
+  const parser = new EntryParser();
+  return entries.map((entry) => {
+    const field = authFieldOf(entry, parser);
+    let data = field === AuthField.AUTHENTICATE ? null : entry.Data;
+    if (field === AuthField.USER_ADD || field === AuthField.USER_CHANGE_PASSWORD) {
+      data = withHashedPassword(entry.Data!);
+    }
+    return { index: entry.Index, term: entry.Term, type: entry.Type, data };
+  });
+}
+
+function withHashedPassword(data: Uint8Array): Uint8Array {
+  const request = etcdserverpb.decodeInternalRaftRequest(data);
+  const user = (request.authUserAdd ?? request.authUserChangePassword)!;
+  if (user.password === "") return data;
+  user.hashedPassword ||= Buffer.from(hashPassword(user.password)).toString("base64");
+  user.password = "";
+  return etcdserverpb.encodeInternalRaftRequest(request);
+}
+
+/**
+ * Returns the anchor of the last non-empty entry, or null if there is none. Only the request ID of
+ * an auth entry is hashed, because the hash is not encrypted and a password could be guessed from it.
+ */
+export function anchorOf(entries: readonly raftpb.Entry[]): Anchor | null {
+  const entry = entries.findLast(({ Data }) => Data !== null && Data.length > 0);
+  if (entry === undefined) return null;
+  const parser = new EntryParser();
+  const content = authFieldOf(entry, parser) === 0 ? entry.Data! : `${parser.requestId}`;
+  const hash = createHash("sha256").update(`${entry.Index} ${entry.Term} `).update(content);
+  return { index: entry.Index, sha256: hash.digest("hex") };
+}

@@ -1,0 +1,34 @@
+/** The limits of the backup package. */
+
+/** A segment ends after the entry that reaches this uncompressed size. */
+export const SEGMENT_BYTES = 16 << 20;
+/** A segment also ends at this many time marks, which bounds the size of its header. */
+export const SEGMENT_MARKS = 1000;
+/** A segment header or a manifest that is larger is corrupt. */
+export const HEADER_BYTES = 128 << 10;
+/** Objects are read, and uploaded to S3, in chunks of this size. */
+export const CHUNK_BYTES = 16 << 20;
+/** A snapshot moves from the member to the archiver in chunks of this size. */
+export const SNAPSHOT_CHUNK_BYTES = 512 << 10;
+/** Number of manifests or segment headers that are fetched concurrently. */
+export const CONCURRENT_READS = 8;
+/** A directory destination on the member's own disk rejects writes below this much free space. */
+export const SPARE_DISK_BYTES = 256 << 20;
+
+/** S3's limit on the parts of one upload. With CHUNK_BYTES, an object can have 156 GiB. */
+export const S3_PARTS = 10_000;
+export const S3_CONCURRENT_PARTS = 2;
+/** A request fails if its connection is idle for this long. */
+export const S3_IDLE_TIMEOUT_MS = 30_000;
+/** A request fails after this long even if data keeps arriving. */
+export const S3_REQUEST_TIMEOUT_MS = 600_000;
+/** Attempts per request. The delay between them doubles from S3_RETRY_MS, with jitter. */
+export const S3_ATTEMPTS = 4;
+export const S3_RETRY_MS = 200;
+/** The credentials command is killed after this long. */
+export const CREDENTIALS_TIMEOUT_MS = 30_000;
+
+/** The longest delay before a failed full snapshot, verification or cleanup is retried. */
+export const MAX_RETRY_MS = 600_000;
+/** How often a writer checks that its chain has not been deleted. */
+export const CHAIN_CHECK_MS = 60_000;

@@ -1,0 +1,192 @@
+/**
+ * A full snapshot, loaded into a temporary store to which archived entries are applied. This is the
+ * member's own applier, without timers: a lease or v2 key expires only through an archived entry.
+ */
+
+import { createHash } from "node:crypto";
+import { createReadStream, createWriteStream } from "node:fs";
+import { appendFile, mkdtemp, readFile, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { createGunzip } from "node:zlib";
+import { systemTimers } from "@kvorum/base/system";
+import { etcdserverpb } from "@kvorum/proto";
+import {
+  exportBbolt,
+  importBbolt,
+  LmdbBackend,
+  NodeFileSystem,
+  requireFreeSpace,
+} from "@kvorum/storage";
+import type { CommittedEntry, Store } from "@kvorum/store";
+import type { Archive } from "../archive/archive.ts";
+import { decrypt, requireIdentities } from "../format/encryption.ts";
+import type { ApplySettings, Manifest } from "../format/metadata.ts";
+import { fullDataName } from "../format/names.ts";
+import { hashPassword } from "../format/redaction.ts";
+import { loadV2File } from "../format/v2-file.ts";
+import { openStore } from "./state-digest.ts";
+
+const fileSystem = new NodeFileSystem();
+/** A store takes up to twice the space of the bbolt file from which it is built. */
+const SPACE_FACTOR = 3;
+
+export class OfflineStore {
+  readonly full: Manifest;
+  readonly backend: LmdbBackend;
+  readonly #directory: string;
+  #store: Store;
+  #settings: ApplySettings | null;
+
+  /**
+   * @param options.settings - those of the first segment to apply, which saves reopening the store.
+   * @throws ObjectError if a file of the snapshot is missing or corrupt.
+   */
+  static async load(options: {
+    archive: Archive;
+    full: Manifest;
+    settings: ApplySettings | null;
+    workDirectory: string;
+    onBytes: (count: number) => void;
+  }): Promise<OfflineStore> {
+    const { archive, full, settings, onBytes } = options;
+    const directory = await mkdtemp(join(options.workDirectory, "replay-"));
+    try {
+      const path = join(directory, "db");
+      requireFreeSpace(fileSystem, { path, sizeBytes: SPACE_FACTOR * full.databaseBytes });
+      await unpack(archive, full, "db", path, onBytes);
+      await unpack(archive, full, "v2", join(directory, "v2"), onBytes);
+      const v2 = await readFile(join(directory, "v2"));
+      const ports = { directory, fileSystem, timers: systemTimers };
+      await importBbolt({ ...ports, path, amend: (backend) => loadV2File(v2, backend) });
+      await rm(path);
+      // Failures are reported through `flush`.
+      const backend = LmdbBackend.open({ ...ports, isSynced: false, onFailure() {} });
+      return new OfflineStore(full, backend, directory, settings);
+    } catch (error) {
+      await rm(directory, { recursive: true, force: true });
+      throw error;
+    }
+  }
+
+  private constructor(
+    full: Manifest,
+    backend: LmdbBackend,
+    directory: string,
+    settings: ApplySettings | null,
+  ) {
+    this.full = full;
+    this.backend = backend;
+    this.#directory = directory;
+    this.#settings = settings;
+    this.#store = this.#open();
+  }
+
+  /** The object changes when a segment has other apply settings, so do not keep it. */
+  get store(): Store {
+    return this.#store;
+  }
+  get index(): number {
+    return this.#store.appliedIndex;
+  }
+  get revision(): number {
+    return this.#store.revision;
+  }
+
+  /** Applies entries until `isDone` returns true. Entries that the store contains are skipped. */
+  async apply(
+    entries: readonly CommittedEntry[],
+    settings: ApplySettings,
+    isDone: () => boolean,
+  ): Promise<void> {
+    if (JSON.stringify(settings) !== JSON.stringify(this.#settings)) {
+      this.#settings = settings;
+      this.#store = this.#open();
+    }
+    const store = this.#store;
+    // The work directory may be on the member's disk, which must not fill up.
+    const sizeBytes = entries.reduce((sum, { data }) => sum + 2 * (data?.length ?? 0), 0);
+    requireFreeSpace(fileSystem, { path: this.backend.path, sizeBytes });
+    for (const entry of entries) {
+      if (isDone()) break;
+      if (store.apply(entry, { nowMs: 0 }).confChange === null) continue;
+      const idsOf = (isLearner: boolean) =>
+        store.members.list.filter((member) => member.isLearner === isLearner).map(({ id }) => id);
+      store.setConfState({ voters: idsOf(false), learners: idsOf(true) });
+    }
+    await this.#settle();
+  }
+
+  /** Clears the alarms, which belong to the old members, and commits everything. */
+  async finish(): Promise<void> {
+    const { alarms } = this.#store;
+    for (const alarm of alarms.list(etcdserverpb.AlarmType.NONE)) alarms.deactivate(alarm);
+    await this.#settle();
+  }
+
+  /** Writes a file in the format of `etcdctl snapshot save`. `path` must not exist. */
+  async exportSnapshot(path: string, signal?: AbortSignal): Promise<void> {
+    const view = this.backend.openView();
+    try {
+      await exportBbolt({ view, fileSystem, path, timers: systemTimers, signal });
+    } finally {
+      view.close();
+    }
+    const hash = createHash("sha256");
+    for await (const chunk of createReadStream(path)) hash.update(chunk);
+    await appendFile(path, hash.digest(), { flush: true });
+  }
+
+  async close(): Promise<void> {
+    try {
+      await this.backend.close();
+    } finally {
+      await rm(this.#directory, { recursive: true, force: true });
+    }
+  }
+
+  #open(): Store {
+    return openStore(this.backend, { ...this.#settings, passwordHasher: { hash: hashPassword } });
+  }
+
+  /** Completes the background work that a member would do. */
+  async #settle(): Promise<void> {
+    const store = this.#store;
+    while (store.runCompactionSlice()) {
+      if (this.backend.pendingOperations > 100_000) await this.#flush();
+    }
+    while (store.keyspace.hasLeftovers) store.keyspace.deleteLeftovers(10_000);
+    await this.#flush();
+  }
+
+  #flush(): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.backend.flush((error) => (error === null ? resolve() : reject(error)));
+    });
+  }
+}
+
+/** Downloads the file before decoding it, so that corruption is not mistaken for a wrong key. */
+async function unpack(
+  archive: Archive,
+  full: Manifest,
+  part: "db" | "v2",
+  path: string,
+  onBytes: (count: number) => void,
+): Promise<void> {
+  const name = fullDataName(full, part);
+  const isEncrypted = full.recipients.length > 0;
+  if (isEncrypted) requireIdentities(name, archive.identities);
+  const stored = `${path}.stored`;
+  async function* download() {
+    for await (const chunk of archive.fullData(full, part)) {
+      onBytes(chunk.length);
+      yield chunk;
+    }
+  }
+  await pipeline(download, createWriteStream(stored));
+  const chunks = createReadStream(stored);
+  const source = isEncrypted ? decrypt(name, chunks, archive.identities) : chunks;
+  await pipeline(source, createGunzip(), createWriteStream(path));
+  await rm(stored);
+}

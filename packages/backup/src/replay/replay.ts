@@ -1,0 +1,116 @@
+/** Reproduces the state at a restore point from a full snapshot and the segments after it. */
+
+import type { Archive } from "../archive/archive.ts";
+import { gapName, gapsOf, type UsableChain } from "../archive/chains.ts";
+import { type RestorePoint, unreachable } from "../archive/restore-point.ts";
+import { BackupError, ObjectError, orObjectError } from "../errors.ts";
+import type { Manifest } from "../format/metadata.ts";
+import { entriesOf } from "../format/segment.ts";
+import { OfflineStore } from "./offline-store.ts";
+
+export interface ReplayContext {
+  readonly archive: Archive;
+  /** An existing directory for temporary files. */
+  readonly workDirectory: string;
+  readonly onProgress?: (action: string, done: number, total: number) => void;
+  /** Reports a corrupt object that the replay could work around. */
+  readonly onWarning?: (message: string) => void;
+}
+
+/** Returns the full snapshots from which the point may be reachable, best first. */
+export function basesOf({ chain, stop }: RestorePoint): Manifest[] {
+  if (stop.kind === "index")
+    return chain.fulls.filter(({ index }) => index <= stop.value).reverse();
+  const below = chain.fulls.filter(({ revision }) => revision < stop.value).reverse();
+  // A snapshot at this very revision may include later changes to leases, users or v2 keys.
+  const same = chain.fulls.filter(({ revision }) => revision === stop.value);
+  const isCutOff = gapsOf(chain).some(
+    ({ first, last }) => last > (below[0]?.index ?? 0) && first <= (same[0]?.index ?? 0),
+  );
+  return isCutOff ? [...same, ...below] : [...below, ...same];
+}
+
+/**
+ * Returns the state at `point`, which the caller must close.
+ * @throws BackupError that names the unusable object and the last restorable point.
+ */
+export async function replayTo(context: ReplayContext, point: RestorePoint): Promise<OfflineStore> {
+  const { chain, stop } = point;
+  const state = await loadFirstIntact(context, point);
+  try {
+    const problem = await orObjectError(applySegments(context, chain, state, stop));
+    if (problem instanceof ObjectError) throw unreachable(problem.message, state);
+    await state.finish();
+    return state;
+  } catch (error) {
+    await state.close();
+    throw error;
+  }
+}
+
+async function loadFirstIntact(context: ReplayContext, point: RestorePoint): Promise<OfflineStore> {
+  const problems: string[] = [];
+  for (const full of basesOf(point)) {
+    const state = await orObjectError(loadFull(context, point.chain, full));
+    if (state instanceof ObjectError) {
+      problems.push(state.message);
+      continue;
+    }
+    for (const problem of problems) context.onWarning?.(`${problem}; using another full snapshot`);
+    return state;
+  }
+  throw new BackupError(`${problems.join("; ")}; the chain has no earlier restorable point`);
+}
+
+/** @throws ObjectError */
+export async function loadFull(
+  { archive, workDirectory, onProgress }: ReplayContext,
+  chain: UsableChain,
+  full: Manifest,
+): Promise<OfflineStore> {
+  const next = chain.segments.find(({ last }) => last > full.index);
+  const header = next && (await orObjectError(archive.header(next.name)));
+  const settings =
+    header === undefined || header instanceof ObjectError ? null : header.applySettings;
+  let doneBytes = 0;
+  const onBytes = (count: number): void => {
+    doneBytes += count;
+    onProgress?.("loading the full snapshot", doneBytes, full.db.sizeBytes + full.v2.sizeBytes);
+  };
+  return OfflineStore.load({ archive, full, settings, workDirectory, onBytes });
+}
+
+/** Advances `state` to `stop`. @throws ObjectError, leaving the state before that object. */
+export async function applySegments(
+  { archive, onProgress, onWarning }: ReplayContext,
+  chain: UsableChain,
+  state: OfflineStore,
+  stop: RestorePoint["stop"],
+): Promise<void> {
+  const isDone = (): boolean => state[stop.kind] >= stop.value;
+  const start = state[stop.kind];
+  let problem: ObjectError | null = null;
+  let gapEnd = chain.end.index;
+  for (const { name, first, last } of chain.segments) {
+    if (isDone()) return;
+    if (last <= state.index) continue;
+    if (first > state.index + 1) {
+      gapEnd = first - 1;
+      break;
+    }
+    onProgress?.("replaying the log", state[stop.kind] - start, stop.value - start);
+    const segment = await orObjectError(archive.segment(name));
+    if (segment instanceof ObjectError) {
+      // A second writer may have archived the same entries.
+      problem ??= segment;
+      continue;
+    }
+    if (problem !== null) onWarning?.(`${problem.message}; using ${name}`);
+    problem = null;
+    const entries = await entriesOf(segment, archive.identities);
+    await state.apply(entries, segment.header.applySettings, isDone);
+  }
+  if (isDone()) return;
+  const gap = { first: state.index + 1, last: Math.max(gapEnd, state.index + 1) };
+  throw problem ?? new ObjectError(gapName(chain, gap), "is missing or has expired");
+}

@@ -1,0 +1,3 @@
+/** `@kvorum/backup/testing`: peers for the tests of other packages. */
+
+export { Seaweed } from "./seaweed.ts";

@@ -1,0 +1,32 @@
+import { Readable } from "node:stream";
+import { buffer } from "node:stream/consumers";
+import type { Destination, Source } from "../destination/destination.ts";
+
+export class MemoryDestination implements Destination {
+  readonly url = "memory:";
+  readonly objects = new Map<string, Buffer>();
+  /** Names that the listing omits, as that of an eventually consistent server may. */
+  readonly unlisted = new Set<string>();
+
+  async list() {
+    return [...this.objects]
+      .filter(([name]) => !this.unlisted.has(name))
+      .map(([name, bytes]) => ({ name, sizeBytes: bytes.length }));
+  }
+
+  async read(name: string, offset: number, length: number) {
+    return this.objects.get(name)?.subarray(offset, offset + length) ?? null;
+  }
+
+  async create(name: string, source: Source) {
+    if (this.objects.has(name)) return false;
+    this.objects.set(name, await buffer(Readable.from(source)));
+    return true;
+  }
+
+  async remove(name: string) {
+    this.objects.delete(name);
+  }
+
+  close(): void {}
+}

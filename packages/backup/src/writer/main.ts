@@ -1,0 +1,22 @@
+/** The entry point of the archiver and of its job processes. See child-process.ts. */
+
+import { openArchiver } from "./archiver.ts";
+import { jobs } from "./jobs.ts";
+import type { MemberCalls } from "./protocol.ts";
+import { type Channel, connect } from "./rpc.ts";
+
+// A terminal or a service manager signals the whole process group, but the member still needs the
+// archiver for its last entries. SIGUSR1 would open the inspector.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1"]) process.on(signal, () => {});
+// Unlike `process.exit`, this does not wait for I/O on a hung mount. No write needs cleanup.
+process.on("disconnect", () => process.kill(process.pid, "SIGKILL"));
+process.umask(0o077);
+
+const channel = process as Channel;
+const never = new Promise<Error>(() => {});
+if (process.argv.at(-1) === "job") {
+  connect(channel, jobs, never);
+} else {
+  const handlers = {};
+  Object.assign(handlers, openArchiver(connect<MemberCalls>(channel, handlers, never)));
+}

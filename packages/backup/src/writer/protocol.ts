@@ -1,0 +1,97 @@
+/** The calls between a member, its archiver process and the archiver's job processes. */
+
+import type { KeyspaceImage } from "@kvorum/store";
+import type { ChainSummary, FullSummary, PointSummary } from "../archive/summary.ts";
+import type { Location, S3Settings } from "../destination/location.ts";
+import type { ApplySettings, Point } from "../format/metadata.ts";
+
+export interface BackupSettings {
+  readonly location: Location;
+  readonly s3: S3Settings;
+  readonly segmentIntervalMs: number;
+  readonly fullIntervalMs: number;
+  readonly retentionMs: number;
+  readonly keepDaily: number;
+  /** 0 disables automatic verification. */
+  readonly verifyIntervalMs: number;
+  readonly recipients: readonly string[];
+  /** Empty if the member has no private key. */
+  readonly identityFile: string;
+}
+
+export interface MemberFacts {
+  /** In hexadecimal, like `memberId`. */
+  readonly clusterId: string;
+  readonly memberId: string;
+  readonly applySettings: ApplySettings;
+  readonly walDirectory: string;
+  readonly snapDirectory: string;
+  /** The archiver creates and empties this directory. */
+  readonly workDirectory: string;
+}
+
+/** A state that the member has been in. */
+export interface Mark extends Point {
+  readonly term: number;
+}
+
+export type Operation = "segment" | "full" | "verify" | "retention" | "gap";
+
+export interface ArchiverStatus {
+  /** Null until the archiver has resumed a chain or completed the first snapshot of a new one. */
+  readonly chain: string | null;
+  /** The newest state in the archive. */
+  readonly archived: PointSummary | null;
+  /** The first log entry that a writer needs in order to continue the chain. */
+  readonly neededIndex: number | null;
+  readonly lastFull: FullSummary | null;
+  /** The last verification that found no problem. */
+  readonly lastVerified: { readonly time: string; readonly depth: "replay" | "checksums" } | null;
+  readonly activity: "full" | "verify" | "retention" | null;
+  /** The error of each operation whose last attempt failed. */
+  readonly errors: { readonly [operation in Operation]?: string };
+}
+
+export type LogFields = Readonly<Record<string, string | number>>;
+
+/** What the member offers to its archiver. */
+export interface MemberCalls {
+  /** Returns the member's state, which is also the newest mark from now on. */
+  currentMark(): Mark;
+  /** Returns the oldest marks at or after `index`. */
+  marksFrom(index: number, count: number): readonly Mark[];
+  /** Waits until the member has applied all committed entries, and returns its state. */
+  catchUp(): Promise<Mark>;
+  /** Replaces the open snapshot, if there is one. */
+  openSnapshot(): Promise<{
+    readonly index: number;
+    readonly term: number;
+    readonly timeMs: number;
+    readonly sizeBytes: number;
+    readonly v2: Omit<KeyspaceImage, "nodes">;
+  }>;
+  /** Returns the next bytes of the database; none at its end. */
+  readSnapshot(maxBytes: number): Promise<Uint8Array>;
+  /** Returns the next nodes of the v2 store; none at its end. */
+  readV2Nodes(): KeyspaceImage["nodes"];
+  closeSnapshot(): void;
+  setStatus(status: ArchiverStatus): void;
+  logInfo(message: string, fields: LogFields): void;
+  countFailure(operation: Operation, message: string): void;
+}
+
+/** What the archiver offers to the member. */
+export interface ArchiverCalls {
+  /** Validates the settings without accessing the archive. */
+  configure(settings: BackupSettings): Promise<void>;
+  attach(member: MemberFacts): Promise<void>;
+  /** Archives the entries applied so far, and starts the background work that is due. */
+  sync(): Promise<void>;
+  /** Like `sync`, but only if a chain is open, and without starting background work. */
+  flush(): Promise<void>;
+  /** Closes the chain because another member has become the writer. */
+  release(): Promise<void>;
+  /** Archives the entries applied so far and a full snapshot. */
+  backUpNow(): Promise<FullSummary & { readonly chain: string }>;
+  list(): Promise<ChainSummary[]>;
+}

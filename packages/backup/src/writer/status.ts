@@ -1,0 +1,33 @@
+/** What a member reports about its backups to other members, `kvorum backup` and the console. */
+
+import type { FullSummary } from "../archive/summary.ts";
+import type { ArchiverStatus } from "./protocol.ts";
+
+/** The gRPC methods that a member serves if it takes backups. */
+export const ADMIN_CALLS = {
+  status: "/kvorum.Backup/Status",
+  list: "/kvorum.Backup/List",
+  now: "/kvorum.Backup/Now",
+} as const;
+
+export interface MemberBackupStatus extends ArchiverStatus {
+  readonly destination: string;
+  readonly role: "writer" | "standby";
+  /** The member is in contact with the leader and, if it is the writer, makes progress. */
+  readonly healthy: boolean;
+  /** The age of the oldest applied entry that is not archived. */
+  readonly lagSeconds: number;
+}
+
+export interface ClusterBackupStatus {
+  readonly members: readonly {
+    /** In hexadecimal. */
+    readonly id: string;
+    readonly name: string;
+    readonly reachable: boolean;
+    /** Null if the member is unreachable or takes no backups. */
+    readonly backup: MemberBackupStatus | null;
+  }[];
+}
+
+export type NewFull = FullSummary & { readonly chain: string };
