@@ -209,3 +209,39 @@ groups:
           severity: warning
         annotations:
           summary: "DNS on {{ $labels.instance }} responds with SERVFAIL. It lacks a leader, or an import has lapsed."
+  - name: kvorum-backup
+    rules:
+      - alert: KvorumBackupBehind
+        expr: kvorum_backup_lag_seconds > 300
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Writes on {{ $labels.instance }} have not been backed up for {{ $value | humanizeDuration }}. Run kvorum backup status."
+      - alert: KvorumBackupFailing
+        expr: increase(kvorum_backup_failures_total{operation=~"segment|full|retention"}[15m]) > 0
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backup operation {{ $labels.operation }} keeps failing on {{ $labels.instance }}. Run kvorum backup status."
+      - alert: KvorumBackupGap
+        expr: increase(kvorum_backup_failures_total{operation="gap"}[1h]) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backups of {{ $labels.instance }} have a gap, and a new chain has started. Run kvorum backup list."
+      - alert: KvorumBackupVerificationFailed
+        expr: increase(kvorum_backup_failures_total{operation="verify"}[6h]) > 0 and on (job, instance) time() - kvorum_backup_last_verified_timestamp_seconds > 6 * 3600
+        for: 15m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The backups of {{ $labels.instance }} failed verification. Run kvorum backup verify."
+      - alert: KvorumBackupNotVerified
+        expr: time() - kvorum_backup_last_verified_timestamp_seconds > 2 * 86400
+        for: 6h
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backups of {{ $labels.instance }} have not been verified for two days."

@@ -2,6 +2,7 @@
 
 import type { Extension } from "@kvorum/server/extension";
 import { audit } from "./audit/extension.ts";
+import { backup } from "./backup/extension.ts";
 import { catalog } from "./catalog/extension.ts";
 import { webConsole } from "./console/extension.ts";
 import { consul } from "./consul/extension.ts";
@@ -27,5 +28,6 @@ export const extensions: readonly Extension[] = [
   dns,
   consul,
   diagnosis,
+  backup,
   example,
 ];

@@ -1,0 +1,166 @@
+/**
+ * The member's side of its archiver process. The archiver reads the entries from the WAL files
+ * itself, so the member's thread only records time marks and exports full snapshots.
+ */
+
+import { join, resolve } from "node:path";
+import {
+  type ArchiverCalls,
+  type ArchiverStatus,
+  type BackupProcess,
+  type BackupSettings,
+  type Mark,
+  type MemberCalls,
+  type Operation,
+  startProcess,
+} from "@kvorum/backup/control";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { counter, createMetrics } from "@kvorum/telemetry";
+import type { Flags } from "./flags.ts";
+import { FAILURE_LOG_INTERVAL_MS, MARK_INTERVAL_MS } from "./limits.ts";
+import { snapshotSource } from "./snapshot-source.ts";
+import { TimeMarks } from "./time-marks.ts";
+
+const OPERATIONS: readonly Operation[] = ["segment", "full", "verify", "retention", "gap"];
+
+export class ArchiverLink {
+  readonly marks = new TimeMarks();
+  readonly countFailure: MemberCalls["countFailure"];
+  readonly #host: ExtensionHost<Flags>;
+  readonly #settings: BackupSettings;
+  readonly #handlers: MemberCalls;
+  #process: BackupProcess<ArchiverCalls> | null = null;
+  #attached: Promise<BackupProcess<ArchiverCalls>> | null = null;
+  #isStopped = false;
+
+  constructor(
+    host: ExtensionHost<Flags>,
+    settings: BackupSettings,
+    setStatus: (status: ArchiverStatus) => void,
+  ) {
+    this.#host = host;
+    this.#settings = settings;
+    this.countFailure = failureReporter(host);
+    this.#handlers = {
+      ...snapshotSource(host),
+      setStatus,
+      currentMark: () => this.mark(),
+      marksFrom: (index, count) => this.marks.from(index, count),
+      catchUp: async () => {
+        const error = await host.replica.readIndex();
+        if (error !== null) throw error;
+        return this.mark();
+      },
+      logInfo: (message, fields) => host.log.info(message, fields),
+      countFailure: this.countFailure,
+    };
+    let isMarkDue = false;
+    host.onApplied(() => {
+      if (isMarkDue) return;
+      isMarkDue = true;
+      host.timers.after(MARK_INTERVAL_MS, () => {
+        isMarkDue = false;
+        this.mark();
+      });
+    });
+  }
+
+  mark(): Mark {
+    const { clock, replica } = this.#host;
+    return this.marks.add({
+      ...replica.applied,
+      revision: replica.revision,
+      timeMs: clock.wallMs(),
+    });
+  }
+
+  /** Starts the process. Rejects if the settings are invalid. */
+  async start(): Promise<BackupProcess<ArchiverCalls>> {
+    if (this.#isStopped) throw new Error("the member is shutting down");
+    const child = startProcess<ArchiverCalls>("archiver", this.#handlers);
+    this.#process = child;
+    let isConfigured = false;
+    void child.exited.then((error) => {
+      this.#process = this.#attached = null;
+      if (this.#isStopped) return;
+      this.#handlers.closeSnapshot();
+      if (isConfigured) this.#host.reportFailure("archiver", error);
+    });
+    try {
+      await child.calls.configure(this.#settings);
+      isConfigured = true;
+      return child;
+    } catch (error) {
+      child.kill();
+      await child.exited;
+      throw error;
+    }
+  }
+
+  /** Returns the archiver's calls, restarting the process if it has exited. */
+  async calls(): Promise<BackupProcess<ArchiverCalls>["calls"]> {
+    this.#attached ??= this.#attach();
+    try {
+      return (await this.#attached).calls;
+    } catch (error) {
+      this.#attached = null;
+      throw error;
+    }
+  }
+
+  async #attach(): Promise<BackupProcess<ArchiverCalls>> {
+    const child = this.#process ?? (await this.start());
+    const { flags, replica } = this.#host;
+    const memberId = replica.id.toString(16);
+    const snapDirectory = resolve(replica.directories.snap);
+    await child.calls.attach({
+      clusterId: replica.clusterId.toString(16),
+      memberId,
+      applySettings: replica.applySettings,
+      walDirectory: resolve(replica.directories.wal),
+      snapDirectory,
+      workDirectory: join(
+        resolve(flags["backup-work-dir"] || snapDirectory),
+        `tmp-backup-${memberId}`,
+      ),
+    });
+    return child;
+  }
+
+  /** Archives the last entries, if the archiver has an open chain. */
+  async flush(): Promise<void> {
+    await (await this.#attached)?.calls.flush();
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    const child = this.#process;
+    child?.kill();
+    await child?.exited;
+    this.#handlers.closeSnapshot();
+  }
+}
+
+function failureReporter({
+  clock,
+  log,
+  metrics,
+}: ExtensionHost<Flags>): MemberCalls["countFailure"] {
+  const { failures } = createMetrics(metrics, {
+    failures: counter(
+      "kvorum_backup_failures_total",
+      "Failed backup operations, and gaps.",
+      "operation",
+    ),
+  });
+  // Alert rules need the series to exist before the first failure.
+  for (const operation of OPERATIONS) failures.child(operation);
+  const loggedMs = new Map<Operation, number>();
+  return (operation, error) => {
+    failures.child(operation).add(1);
+    const sinceMs = clock.monotonicMs() - (loggedMs.get(operation) ?? Number.NEGATIVE_INFINITY);
+    if (operation !== "gap" && sinceMs < FAILURE_LOG_INTERVAL_MS) return;
+    loggedMs.set(operation, clock.monotonicMs());
+    log.warn(operation === "gap" ? "the backup has a gap" : "backup failed", { operation, error });
+  };
+}

@@ -1,0 +1,84 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { decide } from "../testing/test-member.ts";
+import { type Candidate, shouldWrite } from "./election.ts";
+import { parseSize } from "./flags.ts";
+import { MAX_MARKS } from "./limits.ts";
+import { TimeMarks } from "./time-marks.ts";
+
+/** Returns the IDs of the writers after every member has decided. */
+function writersOf(members: readonly Partial<Candidate>[], mayTakeOver = true): number[] {
+  const candidates = members.map(
+    (fields, i): Candidate => ({
+      id: BigInt(i + 1),
+      isLeader: false,
+      isWriter: false,
+      isHealthy: true,
+      hasChain: false,
+      ...fields,
+    }),
+  );
+  return candidates
+    .filter((self) =>
+      shouldWrite(
+        self,
+        candidates.filter((other) => other !== self),
+        mayTakeOver,
+      ),
+    )
+    .map(({ id }) => Number(id));
+}
+
+const WRITER = { isWriter: true, hasChain: true };
+const FAILING = { isWriter: true, isHealthy: false };
+
+test("the healthy member with the lowest ID becomes the writer, the leader only as a last resort", () => {
+  assert.deepEqual(writersOf([{ isLeader: true }, {}, {}]), [2]);
+  assert.deepEqual(writersOf([{ isLeader: true }, { isHealthy: false }]), [1]);
+  assert.deepEqual(writersOf([{}, {}], false), []);
+});
+
+test("a healthy writer stays, and of two the higher ID yields", () => {
+  assert.deepEqual(writersOf([{}, { ...WRITER, isLeader: true }]), [2]);
+  assert.deepEqual(writersOf([{}, WRITER, WRITER]), [2]);
+});
+
+test("failing writers keep trying until another member succeeds", () => {
+  assert.deepEqual(writersOf([FAILING, { isWriter: true }, {}]), [1, 2]);
+  assert.deepEqual(writersOf([FAILING, FAILING, {}]), [1, 2, 3]);
+  assert.deepEqual(writersOf([FAILING, FAILING, WRITER]), [3]);
+});
+
+test("the lag is the age of the oldest unarchived mark, and the marks are bounded", () => {
+  const marks = new TimeMarks();
+  const add = (index: number, timeMs = 100 * index) =>
+    marks.add({ index, term: 1, revision: index, timeMs });
+  for (const index of [1, 2, 3]) add(index);
+  assert.equal(add(3, 999).timeMs, 300);
+  marks.archived(1);
+  assert.equal(marks.lagMs(1000), 800);
+  marks.archived(3);
+  assert.equal(marks.lagMs(1000), 0);
+  for (let index = 4; index < 3 * MAX_MARKS; index++) add(index);
+  const kept = marks.from(0, Number.POSITIVE_INFINITY);
+  assert.ok(kept.length <= MAX_MARKS);
+  assert.equal(kept.at(-1)!.index, 3 * MAX_MARKS - 1);
+});
+
+test("flags that would leave the operator without the expected backup prevent startup", () => {
+  const url = "--backup-url=file:///backups";
+  for (const [flags, message] of [
+    [["--backup-retention=24h"], "--backup-retention needs --backup-url"],
+    [[url, "--backup-s3-region=eu"], "--backup-s3-region needs a --backup-url of the form s3:"],
+    [[url, "--backup-segment-interval=0"], "must be at least 100ms"],
+    [[url, "--backup-retention=0"], "must be positive"],
+    [[url, "--backup-max-backlog=lots"], "must be a size"],
+    [[url, "--backup-age-recipient="], "--backup-age-recipient is empty"],
+    [[url, "--backup-age-identity-file=key"], "does not encrypt"],
+  ] as const) {
+    const { decision, output } = decide({ flags });
+    assert.equal(decision.action, "exit");
+    assert.ok(output.join("").includes(message), output.join(""));
+  }
+  assert.deepEqual(["1GiB", "1.5 kB", "7"].map(parseSize), [2 ** 30, 1500, 7]);
+});

@@ -1,0 +1,237 @@
+/** Drives a member's backups: decides whether it is the writer, and tracks the state of the archive. */
+
+import {
+  type ArchiverStatus,
+  type BackupSettings,
+  type ChainSummary,
+  type ClusterBackupStatus,
+  type MemberBackupStatus,
+  messageOf,
+  type NewFull,
+} from "@kvorum/backup/control";
+import { pause } from "@kvorum/client";
+import type { ExtensionHost, MemberReport } from "@kvorum/server/extension";
+import { ArchiverLink } from "./archiver-link.ts";
+import { type Candidate, shouldWrite } from "./election.ts";
+import { type Flags, parseSize } from "./flags.ts";
+import {
+  MIN_TAKEOVER_MS,
+  STATUS_ERROR_CHARACTERS,
+  TAKEOVER_INTERVALS,
+  VACANCY_POLL_MS,
+} from "./limits.ts";
+
+const IDLE: ArchiverStatus = {
+  chain: null,
+  archived: null,
+  neededIndex: null,
+  lastFull: null,
+  lastVerified: null,
+  activity: null,
+  errors: {},
+};
+
+export class Backups {
+  readonly link: ArchiverLink;
+  /** The newest that is known, from this member or from the writer. 0 if there is none. */
+  lastFullMs = 0;
+  lastVerifiedMs = 0;
+  readonly #host: ExtensionHost<Flags>;
+  readonly #settings: BackupSettings;
+  readonly #takeoverMs: number;
+  readonly #retention: { firstIndex: number; readonly maxBytes: number };
+  #status = IDLE;
+  /** Why the last call to the archiver failed. It cannot report this itself if it is not running. */
+  #syncError: string | null = null;
+  #isWriter: boolean;
+  /** When this member last made progress as the writer. */
+  #progressMs = 0;
+  #isBackingUp = false;
+  #listing: Promise<ChainSummary[]> | null = null;
+
+  constructor(host: ExtensionHost<Flags>, settings: BackupSettings) {
+    this.#host = host;
+    this.#settings = settings;
+    this.#takeoverMs = Math.max(MIN_TAKEOVER_MS, TAKEOVER_INTERVALS * settings.segmentIntervalMs);
+    // Members that write to a directory may not share it, so each writes chains of its own.
+    this.#isWriter = settings.location.kind === "directory";
+    this.#retention = { firstIndex: 0, maxBytes: parseSize(host.flags["backup-max-backlog"])! };
+    host.retainLog(this.#retention);
+    this.link = new ArchiverLink(host, settings, (status) => {
+      if (status.archived?.index !== this.#status.archived?.index && status.archived !== null) {
+        this.#progressMs = host.clock.monotonicMs();
+      }
+      this.#status = status;
+      this.#noteArchive(status);
+    });
+  }
+
+  get isWriter(): boolean {
+    return this.#isWriter;
+  }
+
+  get lagSeconds(): number {
+    return Math.round(this.link.marks.lagMs(this.#host.clock.wallMs())) / 1000;
+  }
+
+  /** Calls the archiver once per interval while this member is the writer. */
+  async writeContinuously(): Promise<void> {
+    const { clock, stopping, timers } = this.#host;
+    const { segmentIntervalMs } = this.#settings;
+    this.link.mark();
+    this.#progressMs = clock.monotonicMs();
+    while (!stopping.aborted) {
+      const startMs = clock.monotonicMs();
+      const delayMs = this.#isWriter
+        ? segmentIntervalMs
+        : Math.min(segmentIntervalMs, VACANCY_POLL_MS);
+      if (this.#isWriter) await this.#sync();
+      await pause(Math.max(0, startMs + delayMs - clock.monotonicMs()), stopping, timers);
+    }
+  }
+
+  async #sync(): Promise<void> {
+    try {
+      await (await this.link.calls()).sync();
+      this.#progressMs = this.#host.clock.monotonicMs();
+      this.#syncError = null;
+    } catch (error) {
+      const message = messageOf(error);
+      const isReported = Object.values(this.#status.errors).includes(message);
+      if (!isReported && !this.#host.stopping.aborted) this.link.countFailure("segment", message);
+      this.#syncError = isReported ? null : message;
+    }
+  }
+
+  /** Chooses the writer among the members with the same S3 destination. */
+  async electContinuously(): Promise<void> {
+    const { clock, log, replica, stopping, timers } = this.#host;
+    let writerSeenMs = clock.monotonicMs();
+    while (!stopping.aborted) {
+      const reports = await this.#host.clusterStatus();
+      const peers: Candidate[] = [];
+      for (const report of reports) {
+        const status = report.isLocal ? null : sectionOf(report);
+        if (status?.destination !== this.#settings.location.url) continue;
+        peers.push(this.#candidate(report.member.ID, status));
+        if (status.role === "writer" && !this.#isWriter) this.#noteArchive(status);
+      }
+      const hasWriter = peers.some(({ isWriter, isHealthy }) => isWriter && isHealthy);
+      if (hasWriter) writerSeenMs = clock.monotonicMs();
+      const isViewComplete = reports.every(
+        (report) =>
+          report.state === "unsupported" ||
+          (report.state === "reported" && report.status.isServing),
+      );
+      const mayTakeOver = isViewComplete || clock.monotonicMs() - writerSeenMs >= this.#takeoverMs;
+      const isWriter = shouldWrite(this.#candidate(replica.id, this.status()), peers, mayTakeOver);
+      if (isWriter !== this.#isWriter && !stopping.aborted) {
+        log.info(isWriter ? "became the backup writer" : "another member is the backup writer");
+        this.#isWriter = isWriter;
+        this.#progressMs = clock.monotonicMs();
+        if (!isWriter) this.#release();
+      }
+      const { segmentIntervalMs } = this.#settings;
+      const isSettled = isWriter || hasWriter;
+      await pause(
+        isSettled ? segmentIntervalMs : Math.min(segmentIntervalMs, VACANCY_POLL_MS),
+        stopping,
+        timers,
+      );
+    }
+  }
+
+  #candidate(id: bigint, { role, healthy, chain }: MemberBackupStatus): Candidate {
+    const isLeader = id === this.#host.replica.status().leaderId;
+    return {
+      id,
+      isLeader,
+      isWriter: role === "writer",
+      isHealthy: healthy,
+      hasChain: chain !== null,
+    };
+  }
+
+  /** Not awaited, because the archiver may be waiting for the destination. */
+  #release(): void {
+    this.#syncError = null;
+    this.link
+      .calls()
+      .then((calls) => calls.release())
+      .catch((error: unknown) => this.#host.reportFailure("release", error));
+  }
+
+  #noteArchive({ archived, neededIndex, lastFull, lastVerified }: ArchiverStatus): void {
+    if (archived !== null) this.link.marks.archived(archived.index);
+    if (neededIndex !== null) this.#retention.firstIndex = neededIndex;
+    if (lastFull !== null) this.lastFullMs = Date.parse(lastFull.time);
+    if (lastVerified !== null) this.lastVerifiedMs = Date.parse(lastVerified.time);
+  }
+
+  status(): MemberBackupStatus {
+    const { clock, replica } = this.#host;
+    const { location, segmentIntervalMs } = this.#settings;
+    const isStalled = clock.monotonicMs() - this.#progressMs > this.#takeoverMs + segmentIntervalMs;
+    const errors = {
+      ...this.#status.errors,
+      ...(this.#syncError === null ? {} : { segment: this.#syncError }),
+    };
+    return {
+      ...this.#status,
+      errors: Object.fromEntries(
+        Object.entries(errors).map(([name, text]) => [
+          name,
+          text.slice(0, STATUS_ERROR_CHARACTERS),
+        ]),
+      ),
+      destination: location.url,
+      role: this.#isWriter ? "writer" : "standby",
+      healthy: replica.leaderSilenceMs < this.#takeoverMs && !(this.#isWriter && isStalled),
+      lagSeconds: this.lagSeconds,
+    };
+  }
+
+  async clusterStatus(): Promise<ClusterBackupStatus> {
+    const members = (await this.#host.clusterStatus()).map((report) => ({
+      id: report.member.ID.toString(16),
+      name: report.member.name,
+      reachable: report.state !== "unreachable",
+      backup: sectionOf(report),
+    }));
+    return { members };
+  }
+
+  /** Works on a standby too, which then writes alongside the writer. */
+  async backUpNow(): Promise<NewFull> {
+    if (this.#isBackingUp) throw new Error("a requested backup is already in progress");
+    this.#isBackingUp = true;
+    try {
+      return await (await this.link.calls()).backUpNow();
+    } finally {
+      this.#isBackingUp = false;
+      if (!this.#isWriter) this.#release();
+    }
+  }
+
+  /** Concurrent callers share one listing. */
+  list(): Promise<ChainSummary[]> {
+    this.#listing ??= this.link
+      .calls()
+      .then((calls) => calls.list())
+      .finally(() => {
+        this.#listing = null;
+      });
+    return this.#listing;
+  }
+}
+
+/** Returns null if the member takes no backups, or publishes them in an unknown format. */
+function sectionOf(report: MemberReport): MemberBackupStatus | null {
+  if (report.state !== "reported") return null;
+  const section: Partial<MemberBackupStatus> = { ...(report.status.sections["backup"] as object) };
+  const isComplete =
+    typeof section.destination === "string" &&
+    typeof section.healthy === "boolean" &&
+    Object.keys(IDLE).every((field) => field in section);
+  return isComplete ? (section as MemberBackupStatus) : null;
+}

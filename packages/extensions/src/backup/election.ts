@@ -1,0 +1,34 @@
+/**
+ * Chooses the member that writes to a shared destination. The choice only saves work: the archive
+ * stays correct if several members write concurrently.
+ */
+
+export interface Candidate {
+  readonly id: bigint;
+  readonly isLeader: boolean;
+  readonly isWriter: boolean;
+  /** It is in contact with the leader and, if it is a writer, has not been failing for long. */
+  readonly isHealthy: boolean;
+  /** It has written to the destination, or resumed a chain there. */
+  readonly hasChain: boolean;
+}
+
+/**
+ * @param peers - the other reachable members with the same destination.
+ * @param mayTakeOver - false while a member that did not respond may still be the writer.
+ */
+export function shouldWrite(
+  self: Candidate,
+  peers: readonly Candidate[],
+  mayTakeOver: boolean,
+): boolean {
+  const writers = peers.filter(({ isWriter, isHealthy }) => isWriter && isHealthy);
+  if (self.isWriter) {
+    // A failing writer keeps trying until another one succeeds, so that every member gets a turn.
+    return !writers.some((other) => (self.isHealthy ? other.id < self.id : other.hasChain));
+  }
+  if (writers.length > 0 || !self.isHealthy || !mayTakeOver) return false;
+  const precedes = (other: Candidate): boolean =>
+    other.isLeader === self.isLeader ? other.id < self.id : self.isLeader;
+  return !peers.some((other) => other.isHealthy && precedes(other));
+}

@@ -1,0 +1,18 @@
+/** The limits of the backup extension. Those of the archive are in the backup package. */
+
+/** The resolution of a restore by time. */
+export const MARK_INTERVAL_MS = 100;
+/** Above this many unarchived time marks, every second one is dropped. */
+export const MAX_MARKS = 100_000;
+/** Another member takes over after the writer has been failing or absent for this many intervals. */
+export const TAKEOVER_INTERVALS = 3;
+/** A lower bound on that time, so that a short interval does not turn a hiccup into a takeover. */
+export const MIN_TAKEOVER_MS = 3000;
+/** How often the members check for a writer while there is none. */
+export const VACANCY_POLL_MS = 1000;
+/** Number of v2 nodes in one message to the archiver. */
+export const V2_NODES_PER_READ = 200;
+/** A repeated failure is logged at most this often. */
+export const FAILURE_LOG_INTERVAL_MS = 60_000;
+/** Errors are shortened to this length in the status, which has a size limit. */
+export const STATUS_ERROR_CHARACTERS = 600;

@@ -1,0 +1,45 @@
+/** Serves one snapshot of the member at a time to the archiver, in chunks. */
+
+import type { MemberCalls } from "@kvorum/backup/control";
+import { assert } from "@kvorum/base";
+import type { StreamedDatabase } from "@kvorum/member";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { V2_NODES_PER_READ } from "./limits.ts";
+
+type Calls = Pick<MemberCalls, "openSnapshot" | "readSnapshot" | "readV2Nodes" | "closeSnapshot">;
+
+export function snapshotSource(host: Pick<ExtensionHost, "clock" | "replica" | "stopping">): Calls {
+  let open: { database: StreamedDatabase; offset: number; nodesCount: number } | null = null;
+  const current = () => {
+    assert(open !== null, "the snapshot has been closed");
+    return open;
+  };
+  const closeSnapshot = (): void => {
+    open?.database.close();
+    open = null;
+  };
+  return {
+    async openSnapshot() {
+      const database = await host.replica.exportSnapshot(host.stopping);
+      closeSnapshot();
+      open = { database, offset: 0, nodesCount: 0 };
+      const { index, term, sizeBytes, keyspace } = database;
+      const { nodes: _nodes, ...v2 } = keyspace!;
+      return { index, term, sizeBytes, v2, timeMs: host.clock.wallMs() };
+    },
+    async readSnapshot(maxBytes) {
+      const snapshot = current();
+      const { database, offset } = snapshot;
+      const chunk = database.read(offset, Math.min(maxBytes, database.sizeBytes - offset));
+      snapshot.offset += chunk.length;
+      return chunk;
+    },
+    readV2Nodes() {
+      const snapshot = current();
+      const start = snapshot.nodesCount;
+      snapshot.nodesCount += V2_NODES_PER_READ;
+      return snapshot.database.keyspace!.nodes.slice(start, snapshot.nodesCount);
+    },
+    closeSnapshot,
+  };
+}

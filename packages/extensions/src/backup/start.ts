@@ -1,0 +1,75 @@
+import { once } from "node:events";
+import { relative, resolve } from "node:path";
+import { ADMIN_CALLS, type BackupSettings, parseLocation } from "@kvorum/backup/control";
+import type { ExtensionHost } from "@kvorum/server/extension";
+import { createMetrics, gauge } from "@kvorum/telemetry";
+import { addApiFeature } from "../plain-api/feature.ts";
+import { Backups } from "./backups.ts";
+import type { Flags } from "./flags.ts";
+import { backupFeature } from "./routes.ts";
+
+// biome-ignore format: one line per metric
+const gauges = {
+  lag: gauge("kvorum_backup_lag_seconds", "Age of the oldest applied entry that is not archived."),
+  writer: gauge("kvorum_backup_is_writer", "1 if this member writes the backups, 0 if it is a standby."),
+  full: gauge("kvorum_backup_last_full_timestamp_seconds", "Time of the newest full snapshot, or 0."),
+  verified: gauge("kvorum_backup_last_verified_timestamp_seconds", "Time of the last verification that found no problem, or 0."),
+};
+
+export async function start(host: ExtensionHost<Flags>): Promise<void> {
+  const settings = settingsOf(host);
+  const backups = new Backups(host, settings);
+  // Cleanups run in reverse order, so the process is killed even if the flush times out.
+  host.onStop(() => backups.link.stop());
+  host.onStop(() => backups.link.flush());
+  await backups.link.start();
+
+  const { lag, writer, full, verified } = createMetrics(host.metrics, gauges);
+  lag.readFrom(() => backups.lagSeconds);
+  writer.readFrom(() => Number(backups.isWriter));
+  full.readFrom(() => backups.lastFullMs / 1000);
+  verified.readFrom(() => backups.lastVerifiedMs / 1000);
+
+  host.publishStatus(() => backups.status());
+  host.serveAdminCall(ADMIN_CALLS.status, () => backups.clusterStatus());
+  host.serveAdminCall(ADMIN_CALLS.list, async () => ({ chains: await backups.list() }));
+  host.serveAdminCall(ADMIN_CALLS.now, () => backups.backUpNow());
+  addApiFeature(host, backupFeature(backups));
+
+  // Shutdown must not wait for a call that is blocked on the destination.
+  const stopped = once(host.stopping, "abort").then(() => {});
+  host.run("write", () => Promise.race([backups.writeContinuously(), stopped]));
+  if (settings.location.kind === "s3") {
+    host.run("elect", () => Promise.race([backups.electContinuously(), stopped]));
+  }
+}
+
+function settingsOf({ config, flags }: ExtensionHost<Flags>): BackupSettings {
+  const location = parseLocation(flags["backup-url"]);
+  if (
+    location.kind === "directory" &&
+    !/^\.\.(\/|$)/.test(relative(resolve(config.dataDir), location.path))
+  ) {
+    throw new Error(
+      "--backup-url must not be inside the data directory, with which it would be lost",
+    );
+  }
+  return {
+    location,
+    s3: {
+      endpoint: flags["backup-s3-endpoint"],
+      region: flags["backup-s3-region"],
+      isPathStyle: flags["backup-s3-path-style"],
+      caFile: flags["backup-s3-ca-file"],
+      credentialsFile: flags["backup-s3-credentials-file"],
+      credentialsCommand: flags["backup-s3-credentials-command"],
+    },
+    segmentIntervalMs: flags["backup-segment-interval"],
+    fullIntervalMs: flags["backup-full-interval"],
+    retentionMs: flags["backup-retention"],
+    keepDaily: flags["backup-keep-daily"],
+    verifyIntervalMs: flags["backup-verify-interval"],
+    recipients: flags["backup-age-recipient"].map((key) => key.trim()).sort(),
+    identityFile: flags["backup-age-identity-file"],
+  };
+}
