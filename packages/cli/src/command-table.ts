@@ -1,6 +1,7 @@
 /** The subcommands of `kvorum`. Each `command.ts` is loaded at startup and imports no implementation. */
 
 import { badArguments, type Command } from "@kvorum/command-line";
+import { backupCommand } from "./backup/command.ts";
 import { agentCommand } from "./agent/command.ts";
 import { doctorCommand } from "./doctor/command.ts";
 import { memberCommand } from "./member/command.ts";
@@ -9,6 +10,7 @@ import { serviceCommand } from "./service/command.ts";
 import { usageCommand } from "./usage/command.ts";
 
 const commands: readonly Command[] = [
+  backupCommand,
   doctorCommand,
   usageCommand,
   memberCommand,

@@ -87,6 +87,7 @@ test("the generated reference pages are up to date", () => {
 
 test("the backup manual's commands restore the data", { skip }, () => {
   const printed = runPage({ page: "docs/backup.md", before: "ip link set lo up" });
+  assert.match(printed, /Wrote 1 keys?\.\n.*Restored index .*\ngreeting\nhello\n.*: ok /s);
   assert.match(printed, /greeting\nhello\n$/);
 });
 

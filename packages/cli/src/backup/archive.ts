@@ -1,0 +1,138 @@
+/** Opens the archive that the flags name, for the commands that read it directly. */
+
+import { existsSync } from "node:fs";
+import { mkdtemp, rm } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import {
+  Archive,
+  BackupError,
+  basesOf,
+  describePoint,
+  findRestorePoint,
+  type OfflineStore,
+  openDestination,
+  parseLocation,
+  type ReplayContext,
+  type RestorePoint,
+  readIdentities,
+  replayTo,
+  type Target,
+} from "@kvorum/backup";
+import { formatSize } from "@kvorum/base";
+import { badArguments, CommandError, ExitCode } from "@kvorum/command-line";
+import { asCommandError } from "@kvorum/etcdutl/restore";
+import type { Session } from "../framework/session.ts";
+
+/** The member's variables apply, so that its environment file also configures these commands. */
+function setting({ flags, terminal }: Session, name: string, variable = name): string {
+  if (flags.isChanged(name)) return flags.string(name);
+  return terminal.env[`ETCD_${variable.toUpperCase().replaceAll("-", "_")}`] ?? "";
+}
+
+export const hasArchive = (session: Session): boolean =>
+  session.flags.isChanged("from") || setting(session, "from", "backup-url") !== "";
+
+/** Runs `body` with the archive, and converts its expected errors. */
+export async function withArchive<Result>(
+  session: Session,
+  body: (archive: Archive) => Promise<Result>,
+  { decrypts = true } = {},
+): Promise<Result> {
+  if (!hasArchive(session))
+    throw badArguments("--from is required: file:///DIRECTORY or s3://BUCKET/PREFIX");
+  const { flags, terminal } = session;
+  let archive: Archive | undefined;
+  try {
+    const location = parseLocation(setting(session, "from", "backup-url"));
+    if (location.kind === "directory" && !existsSync(location.path)) {
+      throw new BackupError(`the directory ${location.path} does not exist`);
+    }
+    const s3 = {
+      endpoint: setting(session, "backup-s3-endpoint"),
+      region: setting(session, "backup-s3-region"),
+      isPathStyle: flags.isChanged("backup-s3-path-style")
+        ? flags.bool("backup-s3-path-style")
+        : /^(1|t|true)$/i.test(terminal.env["ETCD_BACKUP_S3_PATH_STYLE"] ?? ""),
+      caFile: setting(session, "backup-s3-ca-file"),
+      credentialsFile: setting(session, "backup-s3-credentials-file"),
+      credentialsCommand: setting(session, "backup-s3-credentials-command"),
+    };
+    const identityFile = decrypts ? setting(session, "backup-age-identity-file") : "";
+    const identities = identityFile === "" ? [] : await readIdentities(identityFile);
+    archive = new Archive(
+      await openDestination({ location, s3, environment: terminal.env }),
+      identities,
+    );
+    return await body(archive);
+  } catch (error) {
+    if (error instanceof BackupError) throw new CommandError(ExitCode.Error, error.message, error);
+    throw asCommandError(error);
+  } finally {
+    archive?.destination.close();
+  }
+}
+
+/** Runs `body` with a private temporary directory, which holds decrypted data. */
+export async function withReplayContext<Result>(
+  session: Session,
+  archive: Archive,
+  body: (context: ReplayContext) => Promise<Result>,
+): Promise<Result> {
+  const workDirectory = await mkdtemp(
+    join(session.flags.string("work-dir") || tmpdir(), "kvorum-backup-"),
+  );
+  try {
+    return await body({
+      archive,
+      workDirectory,
+      onProgress(action, done, total) {
+        session.signal.throwIfAborted();
+        session.progress.begin(action, total);
+        session.progress.at(done);
+      },
+      onWarning: (message) => session.note(`Warning: ${message}`),
+    });
+  } finally {
+    await rm(workDirectory, { recursive: true, force: true });
+  }
+}
+
+export async function selectPoint(session: Session, archive: Archive, target: Target) {
+  const chains = await archive.chains();
+  return {
+    chains,
+    point: await findRestorePoint(archive, chains, target, session.flags.string("chain")),
+  };
+}
+
+/** Runs `body` with the state at `point`. */
+export function withState<Result>(
+  session: Session,
+  archive: Archive,
+  point: RestorePoint,
+  body: (state: OfflineStore) => Promise<Result>,
+): Promise<Result> {
+  return withReplayContext(session, archive, async (context) => {
+    const state = await replayTo(context, point);
+    try {
+      session.signal.throwIfAborted();
+      return await body(state);
+    } finally {
+      await state.close();
+    }
+  });
+}
+
+/** The lines of a plan that say where a state comes from. */
+export function describeSource(archive: Archive, point: RestorePoint): string[] {
+  const { chain, stop, timeMs } = point;
+  const full = basesOf(point)[0]!;
+  const iso = (ms: number) => new Date(ms).toISOString();
+  return [
+    `Archive:    ${archive.destination.url}`,
+    `Chain:      ${chain.name} of cluster ${full.clusterId}`,
+    `Snapshot:   ${describePoint(full)} at ${iso(full.timeMs)}, ${formatSize(full.db.sizeBytes)}`,
+    `Replay to:  ${stop.kind} ${stop.value}${timeMs === null ? "" : ` at ${iso(timeMs)}`}`,
+  ];
+}

@@ -1,0 +1,109 @@
+import { bool, type Command, type FlagSpec, int, text } from "@kvorum/command-line";
+import { restoreFlags } from "@kvorum/etcdutl/restore-flags";
+
+/** Except for `--from` and `--work-dir`, these have the names of the member's flags. */
+const archiveFlags: readonly FlagSpec[] = [
+  text(
+    "from",
+    "the archive: file:///DIRECTORY, a path, or s3://BUCKET/PREFIX; by default $ETCD_BACKUP_URL",
+  ),
+  text("backup-s3-endpoint", "URL of the S3 service; by default $AWS_ENDPOINT_URL, or AWS"),
+  text("backup-s3-region", "region of the bucket; by default $AWS_REGION, or us-east-1"),
+  bool("backup-s3-path-style", "put the bucket name in the path instead of the host name"),
+  text("backup-s3-ca-file", "CA certificates that verify the S3 service"),
+  text(
+    "backup-s3-credentials-file",
+    "file in the format of ~/.aws/credentials; by default the AWS_* variables",
+  ),
+  text("backup-s3-credentials-command", "shell command that prints AWS's credential_process JSON"),
+];
+
+const replayFlags: readonly FlagSpec[] = [
+  ...archiveFlags,
+  text("backup-age-identity-file", "file with the age private key of an encrypted archive"),
+  text(
+    "work-dir",
+    "directory for temporary files, which take about three times the database's size; by default $TMPDIR",
+  ),
+  text("chain", "the chain to use; required if several match"),
+];
+
+const pointFlags: readonly FlagSpec[] = [
+  ...replayFlags,
+  int("revision", "use the state right after the write that created this revision"),
+  int("index", "use the state after this Raft index"),
+  text(
+    "time",
+    "use the state at this time, such as 2026-05-17T09:30:00Z, or this long ago, such as 15m",
+  ),
+];
+
+const POINT_NOTE = "Without --revision, --index or --time, the newest archived state is used.";
+
+export const backupCommand: Command = {
+  name: "backup",
+  summary: "Inspects, verifies and restores continuous backups",
+  subcommands: [
+    {
+      name: "list",
+      summary: "Lists the restorable ranges and full snapshots of an archive",
+      notes: "Without --from, a running member lists its own archive.",
+      flags: archiveFlags,
+      load: async () => (await import("./list.ts")).run,
+    },
+    {
+      name: "status",
+      summary: "Shows which member writes the backups, and how far behind they are",
+      notes: "Exits with 1 if there is no healthy writer, or if one of its operations is failing.",
+      load: async () => (await import("./status.ts")).run,
+    },
+    {
+      name: "now",
+      summary: "Archives a full snapshot now, and waits until it is stored",
+      load: async () => (await import("./now.ts")).run,
+    },
+    {
+      name: "verify",
+      summary: "Checks every object of an archive, and replays the log between its snapshots",
+      notes: "Exits with 1 if it finds a problem.",
+      flags: replayFlags,
+      load: async () => (await import("./verify.ts")).run,
+    },
+    {
+      name: "export",
+      positionals: "<file>",
+      summary: "Writes a past state as a snapshot file that any etcdutl can restore",
+      notes: POINT_NOTE,
+      flags: pointFlags,
+      load: async () => (await import("./export.ts")).run,
+    },
+    {
+      name: "restore",
+      summary: "Creates a member's data directory from a past state",
+      notes: POINT_NOTE,
+      flags: [
+        ...pointFlags,
+        ...restoreFlags.filter(({ name }) => name !== "skip-hash-check"),
+        bool(
+          "keep-revisions",
+          "keep the revision and the history, instead of raising the revision and compacting",
+        ),
+        bool("dry-run", "print the plan and change nothing"),
+      ],
+      load: async () => (await import("./restore.ts")).run,
+    },
+    {
+      name: "undelete",
+      summary: "Writes deleted keys back to a running cluster",
+      notes: "Prints a plan and changes nothing unless --apply is given.",
+      flags: [
+        text("prefix", "the prefix of the keys to bring back; required"),
+        text("to-prefix", "write the keys under this prefix instead"),
+        bool("overwrite", "also revert the keys that exist with another value"),
+        bool("apply", "carry out the plan"),
+        ...pointFlags,
+      ],
+      load: async () => (await import("./undelete.ts")).run,
+    },
+  ],
+};

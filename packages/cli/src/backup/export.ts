@@ -1,0 +1,42 @@
+import { accessSync, constants, existsSync } from "node:fs";
+import { rename, rm } from "node:fs/promises";
+import { dirname } from "node:path";
+import { describePoint } from "@kvorum/backup";
+import { CommandError, ExitCode } from "@kvorum/command-line";
+import { defineRun } from "../framework/session.ts";
+import { describeSource, selectPoint, withArchive, withState } from "./archive.ts";
+import { count } from "./count.ts";
+import { readTarget } from "./target.ts";
+
+export const run = defineRun(
+  (session) => {
+    const path = session.args[0]!;
+    const target = readTarget(session);
+    if (existsSync(path)) throw new CommandError(ExitCode.Error, `${path} already exists`);
+    return withArchive(session, async (archive) => {
+      accessSync(dirname(path), constants.W_OK);
+      const { point } = await selectPoint(session, archive, target);
+      for (const line of describeSource(archive, point)) session.note(line);
+      await withState(session, archive, point, async (state) => {
+        const partial = `${path}.${process.pid}.part`;
+        try {
+          session.progress.show(`writing ${path}`);
+          await state.exportSnapshot(partial, session.signal);
+          await rename(partial, path);
+        } finally {
+          await rm(partial, { force: true });
+        }
+        const { index, revision, store } = state;
+        if (store.keyspace.sizeBytes > 0) {
+          session.note(
+            "Warning: a snapshot file cannot hold the v2 keys and accounts; 'kvorum backup restore' keeps them",
+          );
+        }
+        session.print({ path, chain: point.chain.name, index, revision, keys: store.keysCount }, [
+          `Exported ${describePoint(state)} with ${count(store.keysCount, "key")} to ${path}`,
+        ]);
+      });
+    });
+  },
+  { positionals: [1, 1] },
+);

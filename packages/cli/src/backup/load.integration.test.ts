@@ -1,0 +1,229 @@
+/**
+ * Restores of a cluster that was under random load while its members were killed. Set
+ * KVORUM_BACKUP_SEED to repeat a run, and KVORUM_BACKUP_ROUNDS for a longer one.
+ */
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { rmdirSync } from "node:fs";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import {
+  Archive,
+  findRestorePoint,
+  openDestination,
+  parseLocation,
+  replayTo,
+  type S3Settings,
+} from "@kvorum/backup";
+import { Seaweed } from "@kvorum/backup/testing";
+import { SeededRandom } from "@kvorum/base";
+import { kv } from "@kvorum/client";
+import { Etcd } from "@kvorum/library";
+import {
+  Cluster,
+  type ClusterMember,
+  isHealthy,
+  kvorumServer,
+  MemberProcess,
+  referenceServer,
+  skipWithout,
+  stretched,
+  TemporaryDirectory,
+} from "@kvorum/testkit";
+import {
+  backupJson,
+  restoreFlags,
+  startRestored,
+  waitForRevision,
+  waitForWriter,
+} from "./testing/backup-commands.ts";
+import { observeMember, observeReplay } from "./testing/observed-state.ts";
+import { RandomLoad, ROOT } from "./testing/random-load.ts";
+
+const SEGMENT_INTERVAL_MS = 200;
+const RESTORES = 100;
+const ROUNDS = Number(process.env["KVORUM_BACKUP_ROUNDS"] ?? 2);
+const MEMBER_FLAGS = ["--enable-v2=true", "--bcrypt-cost=4", "--unsafe-no-fsync"];
+const NO_S3: S3Settings = {
+  endpoint: "",
+  region: "",
+  isPathStyle: false,
+  caFile: "",
+  credentialsFile: "",
+  credentialsCommand: "",
+};
+
+async function runScenario(t: TestContext, url: string, server: Seaweed | null): Promise<void> {
+  const seed = Number(process.env["KVORUM_BACKUP_SEED"] ?? randomBytes(3).readUIntBE(0, 3));
+  t.diagnostic(`seed ${seed}`);
+  const random = new SeededRandom(seed);
+  const s3Flags = server?.flags ?? [];
+  const cluster = await Cluster.start({
+    programs: [kvorumServer()!, kvorumServer()!, kvorumServer()!],
+    flags: [
+      ...MEMBER_FLAGS,
+      ...s3Flags,
+      `--backup-url=${url}`,
+      `--backup-segment-interval=${SEGMENT_INTERVAL_MS}ms`,
+      "--backup-verify-interval=0",
+    ],
+  });
+  const load = new RandomLoad(cluster, random);
+  t.after(() => {
+    load.close();
+    return cluster.dispose();
+  });
+  await load.enableAuth();
+  const via = (member: ClusterMember) => [
+    `--endpoints=${member.clientUrl}`,
+    `--user=${ROOT.user}:${ROOT.password}`,
+  ];
+  const first = await waitForWriter(via(cluster.up[0]!), ({ chain }) => chain !== null);
+  const owner = cluster.members.find(({ name }) => name === first.name)!;
+  const chain = first.chain!;
+  const inChain = (revision: number) =>
+    waitForWriter(
+      via(cluster.up[0]!),
+      (status) => status.chain === chain && status.archived!.revision >= revision,
+    );
+
+  const steps = Math.ceil(RESTORES / 5);
+  await load.run(steps);
+  for (let round = 0; round < ROUNDS; round++) {
+    const victim = round % 2 === 0 ? owner : await load.leader();
+    await victim.kill();
+    await load.run(steps);
+    // With S3, another member takes over and continues the same chain.
+    if (server !== null) await inChain(await load.put(cluster.up[0]!));
+    victim.launch();
+    while (!(await isHealthy(victim.place.clientPort))) await sleep(20);
+    if (server !== null && round === 0) {
+      await server.kill();
+      await load.run(steps);
+      await waitForWriter(
+        via(owner),
+        ({ errors, lagSeconds }) => "segment" in errors && lagSeconds > 0,
+      );
+      await server.start();
+    } else await load.run(steps);
+    await inChain(await load.put(owner));
+    if (round === 0) assert.equal((await backupJson("now", ...via(owner))).chain, chain);
+  }
+
+  // Lose every member under load. The allowance covers one interval and the upload.
+  await waitForRevision(via(owner), await load.put(owner));
+  const allowanceMs = stretched(SEGMENT_INTERVAL_MS + 800);
+  const dueRevision = await load.put(owner);
+  for (const startMs = performance.now(); performance.now() - startMs < allowanceMs; )
+    await load.run(1);
+  await Promise.all(cluster.members.map((member) => member.kill()));
+
+  const from = [`--from=${url}`, `--chain=${chain}`, ...s3Flags];
+  const [verified] = (await backupJson("verify", ...from)).chains;
+  assert.deepEqual([verified.depth, verified.fullsCount], ["replay", 2]);
+
+  using work = TemporaryDirectory.create({ name: "replay" });
+  const s3 = server?.settings ?? NO_S3;
+  const archive = new Archive(
+    await openDestination({ location: parseLocation(url), s3, environment: {} }),
+  );
+  t.after(() => archive.destination.close());
+  const chains = await archive.chains();
+  const { end } = (await findRestorePoint(archive, chains, { kind: "latest" }, chain)).chain;
+  assert.ok(
+    end.revision >= dueRevision,
+    `the archive ends at ${end.revision}, before ${dueRevision}`,
+  );
+
+  const candidates = [...load.states.keys()].filter((revision) => revision <= end.revision);
+  const pick = () => candidates.splice(random.below(candidates.length), 1)[0]!;
+  const revision = pick();
+  candidates.push(revision);
+  for (let count = 0; count < RESTORES; count++) {
+    const value = pick();
+    const point = await findRestorePoint(archive, chains, { kind: "revision", value }, chain);
+    const state = await replayTo({ archive, workDirectory: work.path }, point);
+    try {
+      assert.deepEqual(observeReplay(state), load.states.get(value), `revision ${value}`);
+    } finally {
+      await state.close();
+    }
+  }
+
+  await using restored = await startRestored(
+    [...from, `--revision=${revision}`, "--keep-revisions"],
+    MEMBER_FLAGS,
+  );
+  const etcd = new Etcd({ endpoints: [restored.member.clientUrl], ...ROOT, timeoutMs: 60_000 });
+  t.after(() => etcd.close());
+  assert.deepEqual(
+    await observeMember(etcd, restored.member.clientUrl, revision),
+    load.states.get(revision),
+  );
+
+  await t.test(
+    "Go etcd restores an export",
+    { skip: referenceServer() === null && "no Go etcd" },
+    async () => {
+      const path = join(work.path, "export.db");
+      const exported = await backupJson("export", path, ...from, `--revision=${revision}`);
+      await using go = await MemberProcess.prepare({ command: referenceServer()! });
+      // Go's etcdctl requires that the data directory does not exist.
+      rmdirSync(go.dataDirectory);
+      execFileSync("etcdctl", ["snapshot", "restore", path, ...restoreFlags(go)], {
+        stdio: "pipe",
+      });
+      await go.start();
+      const client = new Etcd({ endpoints: [go.clientUrl], ...ROOT, timeoutMs: 60_000 });
+      try {
+        const read = (from: Etcd) =>
+          from.client.unary(kv.range, {
+            key: Buffer.from([0]),
+            rangeEnd: Buffer.from([0]),
+            revision,
+          });
+        const { kvs } = await read(client);
+        assert.equal(kvs.length, exported.keys);
+        assert.deepEqual(kvs, (await read(etcd)).kvs);
+      } finally {
+        client.close();
+      }
+    },
+  );
+}
+
+test("restores from a directory match the cluster at random revisions", async (t) => {
+  using directory = TemporaryDirectory.create({ name: "archive" });
+  await runScenario(t, `file://${directory.path}`, null);
+});
+
+test("restores from an S3 server that was restarted match the cluster", {
+  skip: skipWithout("weed"),
+}, async (t) => {
+  await using server = await Seaweed.start();
+  await runScenario(t, `s3://${server.bucket}/a cluster+1`, server);
+
+  await t.test("a large object is uploaded in parts, and is never replaced", async () => {
+    const location = parseLocation(`s3://${server.bucket}/large`);
+    const destination = await openDestination({ location, s3: server.settings, environment: {} });
+    const data = randomBytes((33 << 20) + 5);
+    assert.equal(
+      await destination.create("object", [data.subarray(0, 100), data.subarray(100)]),
+      true,
+    );
+    assert.equal(await destination.create("object", [Buffer.from("other")]), false);
+    assert.deepEqual(await destination.list(), [{ name: "object", sizeBytes: data.length }]);
+    for (const offset of [0, (16 << 20) - 9, data.length - 9, data.length]) {
+      assert.deepEqual(
+        await destination.read("object", offset, 64),
+        data.subarray(offset, offset + 64),
+      );
+    }
+    await destination.remove("object");
+    assert.equal(await destination.read("object", 0, 1), null);
+    destination.close();
+  });
+});

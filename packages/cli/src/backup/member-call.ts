@@ -1,0 +1,37 @@
+/** Calls the backup extension of a running member. */
+
+import { GrpcStatus } from "@kvorum/base";
+import { type CallOptions, ClientError, type Method } from "@kvorum/client";
+import { CommandError, ExitCode } from "@kvorum/command-line";
+import type { Session } from "../framework/session.ts";
+
+/** Tries the endpoints in order, because not every member has to take backups. */
+export async function callMember<Response>(
+  session: Session,
+  method: Method<object, Response>,
+  options: CallOptions = {},
+): Promise<Response> {
+  let failure: CommandError | null = null;
+  for (const endpoint of (await session.connection()).endpoints) {
+    try {
+      const { client } = await session.etcd({ endpoints: [endpoint] });
+      return await client.unary(method, {}, options);
+    } catch (error) {
+      session.signal.throwIfAborted();
+      if (error instanceof CommandError) failure ??= error;
+      else if (!(error instanceof ClientError)) throw error;
+      else if (error.status === GrpcStatus.Unimplemented) {
+        const message = `${endpoint} takes no backups; start it with --backup-url, or use another endpoint`;
+        failure ??= new CommandError(ExitCode.Error, message);
+      } else if (error.status === GrpcStatus.FailedPrecondition) {
+        throw new CommandError(ExitCode.Error, error.description, error);
+      } else throw error;
+    }
+  }
+  throw failure;
+}
+
+/** For calls that wait for the destination. They have no timeout unless the user sets one. */
+export function withoutDefaultTimeout({ flags }: Session): CallOptions {
+  return flags.isChanged("command-timeout") ? {} : { timeoutMs: null };
+}

@@ -1,0 +1,119 @@
+import { type Chain, describePoint, type OfflineStore } from "@kvorum/backup";
+import { systemTimers } from "@kvorum/base/system";
+import { badArguments, type FlagSet } from "@kvorum/command-line";
+import { type RestoreTarget, readRestoreTarget, restore } from "@kvorum/etcdutl/restore";
+import { readKeyspaceImage } from "@kvorum/store";
+import { defineRun, type Session } from "../framework/session.ts";
+import { describeSource, selectPoint, withArchive, withState } from "./archive.ts";
+import { count } from "./count.ts";
+import { readTarget } from "./target.ts";
+
+/** Exceeds any revision that the old cluster can have reached after its last backup. */
+const REVISION_MARGIN = 1_000_000_000;
+
+export const run = defineRun((session) => {
+  const { flags } = session;
+  const wanted = readTarget(session);
+  const givenBump = readBump(flags);
+  return withArchive(session, async (archive) => {
+    const target = await readRestoreTarget(flags);
+    const { chains, point } = await selectPoint(session, archive, wanted);
+    const newRevision = highestRevision(chains) + REVISION_MARGIN;
+    const plan = [
+      ...describeSource(archive, point),
+      ...describeTarget(target, givenBump, newRevision),
+    ];
+    if (flags.bool("dry-run")) {
+      const { chain, stop } = point;
+      session.print(
+        { chain: chain.name, [stop.kind]: stop.value, dataDir: target.dataDirectory },
+        plan,
+      );
+      return;
+    }
+    for (const line of plan) session.note(line);
+    await withState(session, archive, point, async (state) => {
+      const bumpRevision = givenBump ?? newRevision - state.revision;
+      await writeDataDirectory(session, state, target, bumpRevision);
+      const { index, revision, store } = state;
+      const chain = point.chain.name;
+      const revisionFlag =
+        bumpRevision === 0 ? "--keep-revisions" : `--bump-revision ${bumpRevision}`;
+      const others = [
+        "Restore each other member with the same state:",
+        `  --chain ${chain} --index ${index} ${revisionFlag}`,
+      ];
+      session.print(
+        {
+          dataDir: target.dataDirectory,
+          chain,
+          index,
+          revision,
+          bumpRevision,
+          keys: store.keysCount,
+        },
+        [
+          `Restored ${describePoint(state)} with ${count(store.keysCount, "key")} to ${target.dataDirectory}`,
+          ...(target.cluster.members.length > 1 ? others : []),
+        ],
+      );
+    });
+  });
+});
+
+/** Returns null if the amount follows from the archive. */
+function readBump(flags: FlagSet): number | null {
+  const amount = flags.int("bump-revision");
+  if (amount > BigInt(Number.MAX_SAFE_INTEGER))
+    throw badArguments(`--bump-revision ${amount} is too large`);
+  const isKept = flags.bool("keep-revisions");
+  if (isKept && (amount > 0n || flags.bool("mark-compacted"))) {
+    throw badArguments(
+      "--keep-revisions cannot be combined with --bump-revision or --mark-compacted",
+    );
+  }
+  return isKept || flags.isChanged("bump-revision") ? Number(amount) : null;
+}
+
+function highestRevision(chains: readonly Chain[]): number {
+  return Math.max(...chains.map(({ end }) => end?.revision ?? 0));
+}
+
+function describeTarget(
+  { cluster, dataDirectory }: RestoreTarget,
+  bump: number | null,
+  newRevision: number,
+): string[] {
+  const { name } = cluster.members.find(({ id }) => id === cluster.memberId)!;
+  const members = cluster.members.map((member) => `${member.name}=${member.peerUrls.join(",")}`);
+  const raised = bump === null ? `to ${newRevision}` : `by ${bump}`;
+  return [
+    `Restore to: ${dataDirectory}, as member ${name} of ${members.join(",")}`,
+    `Revision:   ${bump === 0 ? "unchanged, with its history" : `raised ${raised} and marked compacted`}`,
+  ];
+}
+
+async function writeDataDirectory(
+  { progress }: Session,
+  state: OfflineStore,
+  target: RestoreTarget,
+  bumpRevision: number,
+) {
+  const { backend } = state;
+  const view = backend.openView();
+  try {
+    progress.begin(`writing ${target.dataDirectory}`, backend.sizeInUseBytes);
+    await restore(
+      { view, sizeBytes: backend.sizeBytes, keyspace: readKeyspaceImage(view) },
+      {
+        ...target,
+        bumpRevision,
+        timers: systemTimers,
+        log() {},
+        onProgress: (done) => progress.at(done),
+      },
+    );
+  } finally {
+    view.close();
+  }
+}

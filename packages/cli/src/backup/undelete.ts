@@ -1,0 +1,185 @@
+import { type Chain, describePoint, type RestorePoint, type Target } from "@kvorum/backup";
+import { bytesToText, textToBytes } from "@kvorum/base";
+import { type Client, ClientError, kv } from "@kvorum/client";
+import { badArguments, CommandError, ExitCode } from "@kvorum/command-line";
+import { etcdserverpb as pb } from "@kvorum/proto";
+import { defineRun, type Session } from "../framework/session.ts";
+import { hasArchive, selectPoint, withArchive, withState } from "./archive.ts";
+import { count } from "./count.ts";
+import { readTarget } from "./target.ts";
+import {
+  type Action,
+  compareKeys,
+  type PastReader,
+  type Selection,
+  writeSteps,
+} from "./undelete-keys.ts";
+
+/** The text output lists this many keys per action. The JSON output lists all. */
+const LISTED_KEYS = 50;
+
+const LABELS = {
+  create: "create",
+  revert: "revert",
+  changed: "skip: has another value (see --overwrite)",
+  leased: "skip: has a lease",
+} as const;
+
+interface Past {
+  readonly description: string;
+  readonly revision: number;
+  readonly read: PastReader;
+}
+
+export const run = defineRun(async (session) => {
+  const { flags } = session;
+  if (!flags.isChanged("prefix"))
+    throw badArguments('--prefix is required; --prefix "" selects all keys');
+  const prefix = textToBytes(flags.string("prefix"));
+  const toPrefix = flags.isChanged("to-prefix") ? textToBytes(flags.string("to-prefix")) : prefix;
+  const selection = { prefix, toPrefix, overwrites: flags.bool("overwrite") };
+  const target = readTarget(session);
+  if (target.kind !== "revision" && !hasArchive(session)) {
+    throw badArguments(
+      "pass --revision, or the archive with --from, which maps times and indexes to revisions",
+    );
+  }
+  const { client } = await session.etcd();
+  return withPast(session, client, target, prefix, (past) =>
+    undelete(session, client, past, selection),
+  );
+});
+
+/** Runs `body` with the cluster's own history if that has the state, and otherwise with the archive. */
+async function withPast(
+  session: Session,
+  client: Client,
+  target: Target,
+  prefix: Uint8Array,
+  body: (past: Past) => Promise<number>,
+): Promise<number> {
+  if (target.kind === "revision" && session.flags.string("chain") === "") {
+    const live = await livePast(client, target.value, prefix);
+    if (live !== null) return body(live);
+    if (!hasArchive(session)) {
+      const message = `the cluster's history does not contain revision ${target.value}; pass the archive with --from`;
+      throw new CommandError(ExitCode.Error, message);
+    }
+  }
+  return withArchive(session, async (archive) => {
+    const { chains, point } = await selectPoint(session, archive, target);
+    const time = point.timeMs === null ? "" : ` at ${new Date(point.timeMs).toISOString()}`;
+    if (target.kind === "time" && isNewestChain(point, chains)) {
+      const live = await livePast(client, point.revision!, prefix);
+      if (live?.clusterId === point.chain.fulls[0].clusterId) {
+        return body({ ...live, description: live.description + time });
+      }
+    }
+    return withState(session, archive, point, (state) =>
+      body({
+        description: `${describePoint(state)} of chain ${point.chain.name}${time}`,
+        revision: state.revision,
+        read: async (range) =>
+          pb.decodeRangeResponse(
+            state.store.range({ ...pb.createRangeRequest(), ...range }).body.slice(),
+          ),
+      }),
+    );
+  });
+}
+
+/** After a restore, the cluster may use the revisions of an older chain for other writes. */
+function isNewestChain({ chain }: RestorePoint, chains: readonly Chain[]): boolean {
+  return chains.every(
+    ({ fulls }) => (fulls[0]?.chainStart.timeMs ?? 0) < chain.end.timeMs || fulls === chain.fulls,
+  );
+}
+
+async function livePast(client: Client, revision: number, prefix: Uint8Array) {
+  try {
+    const key = prefix.length === 0 ? new Uint8Array(1) : prefix;
+    const { header } = await client.unary(kv.range, { key, revision, countOnly: true });
+    const read: PastReader = (range) => client.unary(kv.range, { ...range, revision });
+    const description = `revision ${revision} of the cluster's history`;
+    return { description, revision, read, clusterId: header!.clusterId.toString(16) };
+  } catch (error) {
+    if (error instanceof ClientError && (error.code === "Compacted" || error.code === "FutureRev"))
+      return null;
+    throw error;
+  }
+}
+
+async function undelete(
+  session: Session,
+  client: Client,
+  past: Past,
+  selection: Selection,
+): Promise<number> {
+  const keys: Record<Action, string[]> = {
+    create: [],
+    revert: [],
+    changed: [],
+    leased: [],
+    unchanged: [],
+  };
+  let plannedRevision = 0;
+  for await (const { steps, revision } of compareKeys(client, past.read, selection)) {
+    for (const { action, key } of steps) keys[action].push(bytesToText(key));
+    plannedRevision ||= revision;
+    session.progress.show(
+      `comparing keys: ${Object.values(keys).reduce((sum, { length }) => sum + length, 0)}`,
+    );
+  }
+  const { unchanged, ...listed } = keys;
+  const planned = new Set([...keys.create, ...keys.revert]);
+  const plan = { revision: past.revision, ...listed, unchanged: unchanged.length };
+  const blocks = planBlocks(past, keys);
+  if (!session.flags.bool("apply") || planned.size === 0) {
+    const advice =
+      planned.size === 0
+        ? "There is nothing to write."
+        : "Nothing was written. Add --apply to carry out the plan.";
+    session.print({ ...plan, written: 0, conflicts: [] }, [...blocks, advice]);
+    return ExitCode.Success;
+  }
+  if (session.format !== "json") session.print(null, blocks);
+
+  // The values are read again instead of being held in memory.
+  const conflicts: string[] = [];
+  let written = 0;
+  session.progress.begin("writing keys", planned.size);
+  for await (const { steps } of compareKeys(client, past.read, selection)) {
+    const due = steps.filter(
+      ({ key, action }) => action !== "unchanged" && planned.has(bytesToText(key)),
+    );
+    const stale = due.filter(({ modRevision }) => modRevision > plannedRevision);
+    const current = due.filter(({ modRevision }) => modRevision <= plannedRevision);
+    const failed = [...stale, ...(await writeSteps(client, current))];
+    conflicts.push(...failed.map(({ key }) => bytesToText(key)));
+    written += due.length - failed.length;
+    session.progress.at(written);
+  }
+  session.print({ ...plan, written, conflicts }, [
+    `Wrote ${count(written, "key")}.`,
+    ...conflicts.map(
+      (key) => `Skipped ${key}, which another client changed after the plan was made.`,
+    ),
+  ]);
+  return conflicts.length === 0 ? ExitCode.Success : ExitCode.Error;
+}
+
+function planBlocks(past: Past, keys: Record<Action, string[]>) {
+  const rows = (Object.keys(LABELS) as (keyof typeof LABELS)[]).flatMap((action) => {
+    const names = keys[action].slice(0, LISTED_KEYS);
+    const hidden = keys[action].length - names.length;
+    return [...names, ...(hidden > 0 ? [`(${hidden} more; -w json lists all)`] : [])].map(
+      (name) => [LABELS[action], name],
+    );
+  });
+  const { create, revert, changed, leased, unchanged } = keys;
+  return [
+    `Source: ${past.description}`,
+    ...(rows.length === 0 ? [] : [{ header: ["action", "key"], rows }]),
+    `Plan: ${create.length} to create, ${revert.length} to revert, ${changed.length + leased.length} to skip, ${unchanged.length} unchanged.`,
+  ];
+}

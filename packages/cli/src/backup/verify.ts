@@ -1,0 +1,40 @@
+import { BackupError, describeProblem, type Verification, verifyChain } from "@kvorum/backup";
+import { ExitCode } from "@kvorum/command-line";
+import { defineRun } from "../framework/session.ts";
+import { withArchive, withReplayContext } from "./archive.ts";
+import { count } from "./count.ts";
+
+export const run = defineRun((session) =>
+  withArchive(session, async (archive) => {
+    const wanted = session.flags.string("chain");
+    const chains = (await archive.chains()).filter(
+      // A first snapshot that is in progress or was interrupted is not a backup yet.
+      ({ name, end, problems }) =>
+        (wanted === "" || name === wanted) && (end !== null || problems.length > 0),
+    );
+    if (chains.length === 0) {
+      const missing = wanted === "" ? "complete backup" : `chain ${JSON.stringify(wanted)}`;
+      throw new BackupError(`${archive.destination.url} contains no ${missing}`);
+    }
+    const results: Verification[] = [];
+    await withReplayContext(session, archive, async (context) => {
+      for (const chain of chains) {
+        results.push(await verifyChain(context, chain, { nowMs: session.terminal.wallMs() }));
+      }
+    });
+    const ok = results.every(({ problems }) => problems.length === 0);
+    session.print({ ok, chains: results }, results.flatMap(linesOf));
+    return ok ? ExitCode.Success : ExitCode.Error;
+  }),
+);
+
+function linesOf({ chain, depth, fullsCount, segmentsCount, problems }: Verification): string[] {
+  const method =
+    depth === "replay"
+      ? "verified by replay"
+      : "only checksums verified; a replay needs --backup-age-identity-file";
+  return [
+    `Chain ${chain}: ${problems.length === 0 ? "ok" : "FAILED"} (${count(fullsCount, "full snapshot")}, ${count(segmentsCount, "segment")}; ${method})`,
+    ...problems.map((problem) => `  ${describeProblem(problem)}`),
+  ];
+}
