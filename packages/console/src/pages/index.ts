@@ -30,5 +30,6 @@ export const pages: readonly PageDefinition[] = [
   { id: "services", title: "Services", group: "Data", icon: icons.Network, load: () => import("./services/page.tsx") },
 
   // Operations
+  { id: "backups", title: "Backups", group: "Operations", icon: icons.DatabaseBackup, needsRoot: true, load: () => import("./backups/page.tsx") },
   { id: "maintenance", title: "Maintenance", group: "Operations", icon: icons.Wrench, load: () => import("./maintenance/page.tsx") },
 ];

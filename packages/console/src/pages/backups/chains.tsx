@@ -1,0 +1,120 @@
+/** The restorable ranges and full snapshots in this member's destination. */
+
+import { Archive, Copy } from "lucide";
+import { formatBytes, formatCount, formatNumber } from "../../text/format.ts";
+import { Badge } from "../../ui/badge.tsx";
+import { Button } from "../../ui/button.tsx";
+import { Card } from "../../ui/layout.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState, Notice } from "../../ui/states.tsx";
+import { Table } from "../../ui/table.tsx";
+import { copyText } from "../../ui/transfer.ts";
+import type { Chain, Point } from "./types.ts";
+
+const times = new Intl.DateTimeFormat(undefined, { dateStyle: "medium", timeStyle: "medium" });
+
+function Time({ point: { time } }: { point: Point }) {
+  return (
+    <time dateTime={time} title={time}>
+      {times.format(new Date(time))}
+    </time>
+  );
+}
+
+function CopyCommand({ chain, point }: { chain: Chain; point: Point }) {
+  const command = `kvorum backup restore --chain ${chain.name} --index ${point.index}`;
+  return (
+    <Button
+      variant="ghost"
+      isSmall
+      icon={Copy}
+      label={`Copy the command that restores revision ${point.revision}`}
+      onClick={() => copyText(command, "command")}
+    />
+  );
+}
+
+export function Chains({ chains }: { chains: readonly Chain[] }) {
+  const newestFirst = (a: Point, b: Point) => b.time.localeCompare(a.time);
+  const ranges = chains.flatMap((chain) => chain.ranges.map((range) => ({ chain, ...range })));
+  const fulls = chains.flatMap((chain) => chain.fulls.map((full) => ({ chain, ...full })));
+  const segments = chains.reduce((sum, chain) => sum + chain.segments, 0);
+  const sizeBytes = chains.reduce((sum, chain) => sum + chain.sizeBytes, 0);
+  const chainColumn = {
+    header: "Chain",
+    isSecondary: true,
+    cell: ({ chain }: { chain: Chain }) => (
+      <>
+        <span class="mono">{chain.name}</span>{" "}
+        {chain.protected && <Badge tone="warning">Kept after a reset</Badge>}
+      </>
+    ),
+  };
+  return (
+    <>
+      {chains
+        .flatMap(({ problems }) => problems)
+        .map((problem) => (
+          <Notice key={problem} tone="danger" title="The archive has a corrupt object">
+            <SafeText text={problem} />
+          </Notice>
+        ))}
+      <Card
+        title="Restorable ranges"
+        description={`${formatCount(fulls.length, "full snapshot")} and ${formatCount(segments, "segment")}, ${formatBytes(sizeBytes)} in total. Restore any revision or time in a range with kvorum backup restore.`}
+      >
+        <Table<(typeof ranges)[number]>
+          label="Restorable ranges"
+          rows={ranges.toSorted((a, b) => newestFirst(a.to, b.to))}
+          rowKey={({ chain, from }) => `${chain.name} ${from.index}`}
+          columns={[
+            { header: "From", cell: ({ from }) => <Time point={from} /> },
+            { header: "To", cell: ({ to }) => <Time point={to} /> },
+            {
+              header: "Revisions",
+              cell: ({ from, to }) =>
+                `${formatNumber(from.revision)} – ${formatNumber(to.revision)}`,
+            },
+            chainColumn,
+            {
+              header: "Restore",
+              isActions: true,
+              cell: ({ chain, to }) => <CopyCommand chain={chain} point={to} />,
+            },
+          ]}
+          empty={
+            <EmptyState icon={Archive} title="The archive is empty">
+              The first full snapshot appears here when it is complete.
+            </EmptyState>
+          }
+        />
+      </Card>
+      {fulls.length > 0 && (
+        <Card title="Full snapshots">
+          <Table<(typeof fulls)[number]>
+            label="Full snapshots"
+            rows={fulls.toSorted(newestFirst)}
+            rowKey={({ chain, index }) => `${chain.name} ${index}`}
+            columns={[
+              { header: "Time", cell: (full) => <Time point={full} /> },
+              { header: "Revision", cell: ({ revision }) => formatNumber(revision) },
+              { header: "Keys", isSecondary: true, cell: ({ keys }) => formatNumber(keys) },
+              { header: "Size", cell: (full) => formatBytes(full.sizeBytes) },
+              {
+                header: "Encrypted",
+                isSecondary: true,
+                cell: ({ encrypted }) => (encrypted ? "Yes" : "No"),
+              },
+              chainColumn,
+              {
+                header: "Restore",
+                isActions: true,
+                cell: (full) => <CopyCommand chain={full.chain} point={full} />,
+              },
+            ]}
+          />
+        </Card>
+      )}
+    </>
+  );
+}
