@@ -1,6 +1,7 @@
 /** The scenarios in the order in which they run. */
 
 import { backupScenario } from "./backup.ts";
+import { backupAndAuditScenario } from "./backup-and-audit.ts";
 import { clientLibrariesScenario } from "./client-libraries.ts";
 import { consoleScenario } from "./console.ts";
 import { dnsScenarios } from "./dns.ts";
@@ -30,6 +31,7 @@ export const allScenarios: readonly Scenario[] = [
   growthScenario,
   ...plainApiScenarios,
   consoleScenario,
+  backupAndAuditScenario,
   tlsStormScenario,
   kubernetesMixScenario,
   kubeApiserverScenario,

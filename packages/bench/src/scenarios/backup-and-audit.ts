@@ -1,0 +1,117 @@
+/** What continuous backup and the audit log cost: puts with each of them on, against both off. */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { TemporaryDirectory } from "@kvorum/testkit";
+import { runLoadProcess } from "../load-process.ts";
+import { LoadError } from "../load-run.ts";
+import { processUsage } from "../process-usage.ts";
+import type { Figure, Scenario, ScenarioSite } from "./scenario.ts";
+
+/** Shorter than the default, so that even a short run includes its share of the archiver's work. */
+const SEGMENT_INTERVAL = "1s";
+const POLL_MS = 50;
+const WAIT_LIMIT_MS = 120_000;
+
+export const backupAndAuditScenario: Scenario = {
+  name: "backup and audit",
+  async run(site) {
+    const { command, directory: parent } = site.options;
+    if (!command.isKvorum) return [];
+    const figures: Figure[] = [];
+    let baseline = 0;
+    for (const [name, hasBackup, hasAudit] of [
+      ["both off", false, false],
+      ["backup", true, false],
+      ["audit", false, true],
+      ["backup and audit", true, true],
+    ] as const) {
+      using directory = TemporaryDirectory.create({ name: "bench-backup", parent });
+      const backup = [
+        `--backup-url=${join(directory.path, "archive")}`,
+        `--backup-segment-interval=${SEGMENT_INTERVAL}`,
+        "--backup-verify-interval=0",
+      ];
+      const audit = [`--audit-log-path=${join(directory.path, "audit.log")}`];
+      const result = await measure(
+        site,
+        [...(hasBackup ? backup : []), ...(hasAudit ? audit : [])],
+        hasBackup,
+      );
+      baseline ||= result.perSecond;
+      figures.push(
+        { name: `put, ${name}`, value: result.perSecond, unit: "/s", better: "more" },
+        {
+          name: `put, ${name}, per 100 with both off`,
+          value: (100 * result.perSecond) / baseline,
+          unit: "count",
+          better: "more",
+        },
+        {
+          name: `put, ${name}, member CPU for 1000`,
+          value: result.memberCpuMs,
+          unit: "ms",
+          better: "less",
+        },
+      );
+      if (hasBackup) {
+        figures.push({
+          name: `put, ${name}, archiver CPU for 1000`,
+          value: result.archiverCpuMs,
+          unit: "ms",
+          better: "less",
+        });
+      }
+    }
+    return figures;
+  },
+};
+
+async function measure(site: ScenarioSite, flags: readonly string[], hasBackup: boolean) {
+  const { durationMs, isQuick, seed } = site.options;
+  const member = await site.startMember(flags);
+  const archived = async (): Promise<void> => {
+    for (const endMs = performance.now() + WAIT_LIMIT_MS; hasBackup; await sleep(POLL_MS)) {
+      const metrics = await (await fetch(`${member.clientUrl}/metrics`)).text();
+      if (
+        /^kvorum_backup_lag_seconds 0$/m.test(metrics) &&
+        /^kvorum_backup_last_full\S+ [1-9]/m.test(metrics)
+      )
+        return;
+      if (performance.now() > endMs) throw new LoadError("the backup does not catch up");
+    }
+  };
+  const load = (milliseconds: number) =>
+    runLoadProcess({
+      kind: "unary",
+      operation: "put",
+      port: member.clientPort,
+      seed,
+      keyPrefix: "bench/",
+      keyBytes: 16,
+      valueBytes: 256,
+      keysCount: isQuick ? 500 : 100_000,
+      connections: isQuick ? 2 : 100,
+      streams: 10,
+      warmUpMs: 0,
+      durationMs: milliseconds,
+      pageKeys: 1,
+      indexing: true,
+    });
+  await archived();
+  if (!isQuick) await load(2000);
+  await archived();
+  const pid = member.pid!;
+  const archiverPid = hasBackup
+    ? Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/children`, "latin1"), 10)
+    : 0;
+  const cpuMs = (of: number): number => processUsage(of)?.cpuMs ?? 0;
+  const [memberBefore, archiverBefore] = [cpuMs(pid), cpuMs(archiverPid)];
+  const { count, perSecond } = await load(durationMs);
+  await archived();
+  const memberCpuMs = ((cpuMs(pid) - memberBefore) * 1000) / count;
+  const archiverCpuMs = ((cpuMs(archiverPid) - archiverBefore) * 1000) / count;
+  await member.stop();
+  return { perSecond, memberCpuMs, archiverCpuMs };
+}
