@@ -1,8 +1,8 @@
 /** The subcommands of `kvorum`. Each `command.ts` is loaded at startup and imports no implementation. */
 
 import { badArguments, type Command } from "@kvorum/command-line";
-import { backupCommand } from "./backup/command.ts";
 import { agentCommand } from "./agent/command.ts";
+import { backupCommand } from "./backup/command.ts";
 import { doctorCommand } from "./doctor/command.ts";
 import { memberCommand } from "./member/command.ts";
 import { nodeCommand } from "./node/command.ts";
