@@ -1,0 +1,110 @@
+/** Searches the audit log of the member that serves the console. */
+
+import { RefreshCw, ScrollText } from "lucide";
+import { get, sleep } from "../../api/client.ts";
+import { useResource } from "../../api/hooks.ts";
+import { me } from "../../api/session.ts";
+import { href, navigate, route, setParams } from "../../navigation/router.ts";
+import { Button } from "../../ui/button.tsx";
+import { Checkbox, SelectField, TextField } from "../../ui/fields.tsx";
+import { Card, PageHeader } from "../../ui/layout.tsx";
+import { EmptyState, Loaded } from "../../ui/states.tsx";
+import { Table } from "../../ui/table.tsx";
+import { type AuditRecord, columns } from "./records.tsx";
+import "./audit.css";
+
+interface SearchResult {
+  readonly member: string;
+  readonly records: readonly AuditRecord[];
+  readonly next: string | null;
+}
+
+const PAGE_RECORDS = 50;
+/** A search reads files on the member, so it waits until the user stops typing. */
+const TYPING_DELAY_MS = 250;
+const VERBS = [
+  { value: "", title: "All" },
+  ...["read", "write", "watch", "lease", "auth", "admin"].map((value) => ({ value, title: value })),
+];
+
+export function Page() {
+  if (me().features.includes("audit")) return <Search />;
+  return (
+    <>
+      <PageHeader title="Audit log" />
+      <EmptyState icon={ScrollText} title="This member has no audit log file">
+        Start it with <code>--audit-log-path=FILE</code> to record who does what.
+      </EmptyState>
+    </>
+  );
+}
+
+function Search() {
+  const { user, prefix, verb, failed, cursor } = route.value.params;
+  const filter = { user, prefix, verb, failed };
+  const result = useResource(
+    async (signal) => {
+      if (user || prefix) await sleep(TYPING_DELAY_MS, signal);
+      return await get<SearchResult>("audit", { ...filter, cursor, limit: PAGE_RECORDS }, signal);
+    },
+    [user, prefix, verb, failed, cursor],
+  );
+  const set = (name: string) => (value: string) =>
+    setParams({ [name]: value || undefined, cursor: undefined });
+  const showNewest = () =>
+    cursor === undefined ? result.reload() : navigate(href("audit", filter));
+  return (
+    <>
+      <PageHeader
+        title="Audit log"
+        description="The requests that this member served, newest first. Each member has its own log."
+        actions={
+          <Button icon={RefreshCw} onClick={showNewest}>
+            Show newest
+          </Button>
+        }
+      />
+      <div class="audit-filters">
+        <TextField label="User" value={user ?? ""} onValue={set("user")} />
+        <TextField label="Key prefix" isMono value={prefix ?? ""} onValue={set("prefix")} />
+        <SelectField label="Verb" value={verb ?? ""} options={VERBS} onValue={set("verb")} />
+        <Checkbox
+          label="Only failed requests"
+          value={failed === "true"}
+          onValue={(isOn) => set("failed")(isOn ? "true" : "")}
+        />
+      </div>
+      <Loaded resource={result}>
+        {({ member, records, next }) => (
+          <Card
+            title={`Member ${member}`}
+            actions={
+              next !== null && (
+                <Button
+                  isSmall
+                  onClick={() => navigate(href("audit", { ...filter, cursor: next }))}
+                >
+                  Older records
+                </Button>
+              )
+            }
+          >
+            <Table
+              label="Audit records"
+              rows={records}
+              rowKey={({ ts, seq }) => `${ts} ${seq}`}
+              columns={columns}
+              empty={
+                <EmptyState icon={ScrollText} title="No matching records">
+                  {next === null
+                    ? "Reads are logged only if the policy selects them."
+                    : "Older records have not been searched yet."}
+                </EmptyState>
+              }
+            />
+          </Card>
+        )}
+      </Loaded>
+    </>
+  );
+}

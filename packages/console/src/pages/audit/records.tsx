@@ -1,0 +1,126 @@
+/** Displays audit records. docs/audit.md describes their fields. */
+
+import { fromBase64, prefixEnd } from "../../text/bytes.ts";
+import { formatCount } from "../../text/format.ts";
+import { Badge } from "../../ui/badge.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import type { Column } from "../../ui/table.tsx";
+
+interface Keys {
+  readonly op?: string;
+  readonly key?: string;
+  readonly key_base64?: string;
+  readonly range_end?: string;
+  readonly range_end_base64?: string;
+  readonly count?: number;
+  readonly ops?: readonly Keys[];
+}
+
+export interface AuditRecord extends Keys {
+  readonly ts: string;
+  readonly seq: number;
+  readonly api: string;
+  readonly method: string;
+  readonly user?: string;
+  readonly claimed_user?: string;
+  readonly remote?: string;
+  readonly target?: string;
+  readonly lease?: string;
+  readonly code?: string;
+  readonly denied?: boolean;
+  readonly outcome?: string;
+}
+
+const SHOWN_OPERATIONS = 3;
+
+function keysText(keys: Keys): string {
+  const key = keys.key ?? fromBase64(keys.key_base64 ?? "");
+  const end = keys.range_end ?? fromBase64(keys.range_end_base64 ?? "");
+  const range =
+    end === ""
+      ? ""
+      : end === prefixEnd(key)
+        ? " (prefix)"
+        : end === "\0"
+          ? " and all later keys"
+          : ` up to ${end}`;
+  return `${key}${range}${keys.count === undefined || key === "" ? "" : `, ${formatCount(keys.count, "key")}`}`;
+}
+
+const flatten = (ops: readonly Keys[] = []): Keys[] =>
+  ops.flatMap((one) => (one.ops ? flatten(one.ops) : one));
+
+function subjectText(record: AuditRecord): string {
+  const ops = flatten(record.ops);
+  const parts = [
+    record.target,
+    keysText(record),
+    ...ops.slice(0, SHOWN_OPERATIONS).map((one) => `${one.op} ${keysText(one)}`),
+    ops.length > SHOWN_OPERATIONS && `${ops.length - SHOWN_OPERATIONS} more`,
+    record.lease && `lease ${record.lease}`,
+    record.method === "Gap" && `${formatCount(record.count ?? 0, "record")} dropped`,
+  ];
+  return parts.filter(Boolean).join("; ");
+}
+
+function Sender({ record }: { record: AuditRecord }) {
+  const { user, claimed_user: claimed, api, remote } = record;
+  return (
+    <>
+      {user === undefined ? (
+        <span class="muted">
+          {api !== "audit" && (
+            <SafeText
+              text={claimed === undefined ? "anonymous" : `claimed ${claimed}`}
+              maxLength={60}
+            />
+          )}
+        </span>
+      ) : (
+        <SafeText text={user} maxLength={60} />
+      )}
+      <div class="muted small">{[api, remote].filter(Boolean).join(" from ")}</div>
+    </>
+  );
+}
+
+function Result({ record: { code, denied, outcome } }: { record: AuditRecord }) {
+  if (code === undefined) return null;
+  if (denied) return <Badge tone="danger">Denied</Badge>;
+  const text = outcome === undefined ? code : `${code}, outcome ${outcome}`;
+  return <Badge tone={code === "OK" ? "success" : "warning"}>{text}</Badge>;
+}
+
+export const columns: readonly Column<AuditRecord>[] = [
+  {
+    header: "Time (UTC)",
+    cell: ({ ts }) => (
+      <time class="nowrap" dateTime={ts}>
+        {ts.slice(0, 19).replace("T", " ")}
+      </time>
+    ),
+  },
+  { header: "User", cell: (record) => <Sender record={record} /> },
+  { header: "Method", cell: ({ method }) => <SafeText text={method} maxLength={120} /> },
+  {
+    header: "Subject",
+    cell: (record) => (
+      <span class="mono">
+        <SafeText text={subjectText(record)} maxLength={300} />
+      </span>
+    ),
+  },
+  { header: "Result", cell: (record) => <Result record={record} /> },
+  {
+    header: "Record",
+    isSecondary: true,
+    cell: (record) => (
+      <details class="audit-record">
+        <summary>JSON</summary>
+        <div class="mono small">
+          <SafeText text={JSON.stringify(record, null, 2)} isMultiline maxLength={10_000} />
+        </div>
+      </details>
+    ),
+  },
+];

@@ -1,0 +1,154 @@
+/** Runs doctor's checks from the member that serves the console. */
+
+import { Copy, RefreshCw, Stethoscope } from "lucide";
+import { useState } from "preact/hooks";
+import { get } from "../../api/client.ts";
+import { useResource } from "../../api/hooks.ts";
+import { me } from "../../api/session.ts";
+import { formatCount } from "../../text/format.ts";
+import { Badge, type Tone } from "../../ui/badge.tsx";
+import { Button } from "../../ui/button.tsx";
+import { Card, PageHeader } from "../../ui/layout.tsx";
+import { SafeText } from "../../ui/safe-text.tsx";
+import { EmptyState, Loaded, Notice } from "../../ui/states.tsx";
+import { type Column, Table } from "../../ui/table.tsx";
+import { copyText } from "../../ui/transfer.ts";
+import "./doctor.css";
+
+interface Finding {
+  readonly severity: "warning" | "critical";
+  readonly summary: string;
+  readonly evidence: string;
+  readonly cause: string;
+  readonly advice: string;
+  readonly commands: readonly string[];
+}
+
+interface Check {
+  readonly id: string;
+  readonly title: string;
+  readonly status: "ok" | "warning" | "critical" | "not checked";
+  readonly skipped: readonly string[];
+}
+
+interface Diagnosis {
+  readonly findings: readonly Finding[];
+  readonly checks: readonly Check[];
+}
+
+const WINDOW_SECONDS = 5;
+const TONES: { readonly [status in Check["status"]]: Tone } = {
+  ok: "success",
+  warning: "warning",
+  critical: "danger",
+  "not checked": "neutral",
+};
+
+const columns: readonly Column<Check>[] = [
+  { header: "Check", cell: ({ title }) => title },
+  { header: "Result", cell: ({ status }) => <Badge tone={TONES[status]}>{status}</Badge> },
+  {
+    header: "Missing evidence",
+    isSecondary: true,
+    cell: ({ skipped }) => (
+      <span class="muted">
+        <SafeText text={skipped.join("; ")} />
+      </span>
+    ),
+  },
+];
+
+export function Page() {
+  if (me().features.includes("doctor")) return <Examination />;
+  return (
+    <>
+      <PageHeader title="Doctor" />
+      <EmptyState icon={Stethoscope} title="Doctor is off on this member">
+        Start it with <code>--enable-diagnosis</code>, or run <code>kvorum doctor</code>.
+      </EmptyState>
+    </>
+  );
+}
+
+function Examination() {
+  const [run, setRun] = useState(0);
+  const diagnosis = useResource(
+    (signal) => get<Diagnosis>("doctor", { window: `${WINDOW_SECONDS}s` }, signal),
+    [run],
+  );
+  const isRunning = diagnosis.data === undefined && diagnosis.error === undefined;
+  return (
+    <>
+      <PageHeader
+        title="Doctor"
+        description={
+          <>
+            Finds the common problems of a cluster. <code>kvorum doctor</code> also examines
+            certificates, hashes and Go members.
+          </>
+        }
+        actions={
+          <Button icon={RefreshCw} isPending={isRunning} onClick={() => setRun(run + 1)}>
+            Run again
+          </Button>
+        }
+      />
+      {isRunning && <Notice title={`Observing the cluster for ${WINDOW_SECONDS} seconds`} />}
+      <Loaded resource={diagnosis}>
+        {({ findings, checks }) => (
+          <>
+            {findings.length === 0 && (
+              <Notice tone="success" title="No problems found">
+                {formatCount(checks.filter(({ status }) => status === "ok").length, "check")}{" "}
+                passed.
+              </Notice>
+            )}
+            {findings.map((finding) => (
+              <FindingCard key={finding.summary} finding={finding} />
+            ))}
+            <Card title="Checks">
+              <Table label="Checks" rows={checks} rowKey={({ id }) => id} columns={columns} />
+            </Card>
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function FindingCard({ finding }: { finding: Finding }) {
+  const { severity, summary, evidence, cause, advice, commands } = finding;
+  return (
+    <Card
+      title={<SafeText text={summary} />}
+      actions={<Badge tone={TONES[severity]}>{severity}</Badge>}
+    >
+      <dl class="doctor-finding">
+        <dt>Evidence</dt>
+        <dd>
+          <SafeText text={evidence} />
+        </dd>
+        <dt>Likely cause</dt>
+        <dd>{cause}</dd>
+        <dt>Fix</dt>
+        <dd>
+          {advice}
+          {commands.map((command) => (
+            <div key={command} class="doctor-command">
+              <span class="mono grow">
+                <SafeText text={command} />
+              </span>
+              <Button
+                isSmall
+                variant="ghost"
+                icon={Copy}
+                label="Copy the command"
+                onClick={() => copyText(command, "command")}
+              />
+            </div>
+          ))}
+        </dd>
+      </dl>
+    </Card>
+  );
+}
