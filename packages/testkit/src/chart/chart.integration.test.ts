@@ -43,7 +43,9 @@ function voters(release: LocalRelease, ...flags: string[]): Record<string, strin
 test("the chart passes helm lint, and sets only variables that etcd has", { skip }, () => {
   execFileSync("helm", ["lint", "--strict", CHART]);
   const help = execFileSync(join(repositoryRoot, "bin/etcd"), ["--help"], { stdio: "pipe" });
-  const manifests = renderChart(CHART, FEATURES);
+  const s3 = { endpoint: "https://s3.test", region: "eu", pathStyle: true };
+  const backup = { url: "s3://bucket/etcd", retention: "24h", ageRecipients: ["age1"], s3 };
+  const manifests = renderChart(CHART, { ...FEATURES, backup });
   const names = [
     ...statefulSetOf(manifests).template.spec.containers[0].env.map(({ name }) => name),
     ...manifests.flatMap(({ data = {} }) => Object.keys(data)),
