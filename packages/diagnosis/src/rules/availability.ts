@@ -154,7 +154,10 @@ function checkClocks(evidence: Evidence, report: Report): void {
   const clocks = evidence.members.flatMap(({ name, clockOffsetMs }) =>
     clockOffsetMs === null ? [] : { name, min: clockOffsetMs[0], max: clockOffsetMs[1] },
   );
-  if (clocks.length < 2) return;
+  if (clocks.length < 2) {
+    report.skip("comparing clocks needs two members");
+    return;
+  }
   report.examined();
   const ahead = clocks.reduce((a, b) => (b.min > a.min ? b : a));
   const behind = clocks.reduce((a, b) => (b.max < a.max ? b : a));
@@ -181,7 +184,7 @@ export const certificates: Rule = {
       const isCutOff = (evidence.memberList ?? []).some(
         ({ id }) => id !== member.id && !member.after?.[`link:${id}`],
       );
-      if (member.clockOffsetMs !== null || member.certificates.length > 0) report.examined();
+      if (member.certificates.length > 0) report.examined();
       for (const certificate of member.certificates) {
         checkCertificate(evidence, report, member.name, certificate, isCutOff);
       }

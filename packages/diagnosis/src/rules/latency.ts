@@ -14,6 +14,8 @@ import { clusterCommand, nameOf, percent, shellWord, timeText } from "./text.ts"
 
 /** Fewer slow samples are an outlier, and fewer samples in the window are no evidence. */
 const MIN_SAMPLES = 3;
+/** The first syncs of a member create files, so a few of them do not describe its disk. */
+const MIN_DISK_SAMPLES_SINCE_START = 30;
 const DEFAULT_HEARTBEAT_MS = 100;
 
 interface Percentile {
@@ -36,12 +38,12 @@ function bucketsOf(values: Values, name: string, base: Values = {}): [number, nu
  * The 99th percentile in the window or, if that has too few samples, since the member started. It is
  * interpolated as in Prometheus, but never decided by fewer than MIN_SAMPLES samples.
  */
-function percentile(member: Reached, name: string): Percentile | null {
+function percentile(member: Reached, name: string, minSinceStart = MIN_SAMPLES): Percentile | null {
   const recent = isContinuous(member) ? bucketsOf(member.after, name, member.before!) : [];
   const isRecent = (recent.at(-1)?.[1] ?? 0) >= MIN_SAMPLES;
   const buckets = isRecent ? recent : bucketsOf(member.after, name);
   const count = buckets.at(-1)?.[1] ?? 0;
-  if (count < MIN_SAMPLES) return null;
+  if (!isRecent && count < minSinceStart) return null;
   const rank = Math.min(0.99 * count, count - MIN_SAMPLES + 0.5);
   const index = buckets.findIndex(([, below]) => below >= rank);
   const [lower, before] = buckets[index - 1] ?? [0, 0];
@@ -59,7 +61,7 @@ const DISK_LIMITS = [
 
 function diskLatencies({ tolerance }: Evidence, member: Reached) {
   return DISK_LIMITS.flatMap((limit) => {
-    const p99 = percentile(member, limit.name);
+    const p99 = percentile(member, limit.name, MIN_DISK_SAMPLES_SINCE_START);
     if (p99 === null) return [];
     return {
       isSlow: p99.seconds > limit.warning * tolerance,
