@@ -2,8 +2,8 @@ import type { CatalogView, KeyUpdate } from "@kvorum/catalog";
 import { allowManyListeners, pause } from "@kvorum/client";
 import { keyText } from "../keys.ts";
 import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
-import { isTransient } from "../recipes/transient-errors.ts";
 import type { Store } from "../store.ts";
+import { isTransient } from "../transient-errors.ts";
 import { type Change, CompactedError, UnsureProgressError, type Watch } from "../watch.ts";
 import { catalogPrefixes, loadCatalog } from "./read-catalog.ts";
 

@@ -14,9 +14,9 @@ import { PROGRESS_INTERVAL_MS, RENEWAL_RETRY_MS } from "../limits.ts";
 import { type CallOptions, callOptions } from "../options.ts";
 import { callRules, filterNames, rangeNames, signalRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
+import { isTransient } from "../transient-errors.ts";
 import { type Change, CompactedError, UnsureProgressError, type Watch } from "../watch.ts";
 import { ChangeBuffer } from "./change-buffer.ts";
-import { isTransient } from "./transient-errors.ts";
 
 /** One change of a `LiveMap`. */
 export interface LiveChange<Value> {

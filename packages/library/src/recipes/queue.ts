@@ -16,13 +16,13 @@ import {
 import { type CallOptions, callOptions } from "../options.ts";
 import { callRules, callSchema, signalRule, ttlNames, ttlRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
+import { isTransient } from "../transient-errors.ts";
 import { joinSignals } from "./joined-signal.ts";
 import { nextChange } from "./next-change.ts";
 import { type QueueOptions, queueSchema, RetryPolicy } from "./queue-retries.ts";
 import { type AttemptRecord, type Claim, parseRecord, QueueStorage } from "./queue-storage.ts";
 import { checkRecipe } from "./schemas.ts";
 import { soonAfterAbort } from "./soon-after-abort.ts";
-import { isTransient } from "./transient-errors.ts";
 
 const PRIORITY_DIGITS = 5;
 const MAX_PRIORITY = 10 ** PRIORITY_DIGITS - 1;

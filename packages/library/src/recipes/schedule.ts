@@ -5,9 +5,9 @@ import type { Key } from "../keys.ts";
 import { RENEWAL_RETRY_MS } from "../limits.ts";
 import { signalRule } from "../schemas.ts";
 import type { Store } from "../store.ts";
+import { isPermanent } from "../transient-errors.ts";
 import { checkRecipe } from "./schemas.ts";
 import { soonAfterAbort } from "./soon-after-abort.ts";
-import { isPermanent } from "./transient-errors.ts";
 
 const scheduleSchema: Schema = {
   options: { everyMs: must.positive },
