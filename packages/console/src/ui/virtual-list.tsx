@@ -1,7 +1,7 @@
 import type { ComponentChildren, HTMLAttributes } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 
-/** Rows rendered beyond each edge. The window also moves in steps of this size. */
+/** Rows rendered beyond each edge. The window also moves by this many rows at a time. */
 const OVERSCAN = 8;
 
 export interface VirtualListProps<Row> {

@@ -71,7 +71,7 @@ async function captureVariants(view: View): Promise<void> {
 
 try {
   mkdirSync(folder, { recursive: true });
-  await fixture.start(CATALOG_FLAGS);
+  await fixture.start([...CATALOG_FLAGS, "--auto-defrag", "--auto-space-recovery"]);
   await loadSampleData(fixture);
   await loadSampleCatalog(fixture);
   await fixture.enableAuth();
