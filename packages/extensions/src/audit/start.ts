@@ -8,9 +8,9 @@ import {
   goErrorText,
   type RotationSettings,
 } from "@kvorum/telemetry";
+import { DENIALS_TOPIC } from "../plain-api/denial-topic.ts";
 import { addApiFeature } from "../plain-api/feature.ts";
 import { Auditor } from "./auditor.ts";
-import { DENIALS_TOPIC } from "./denials.ts";
 import type { Flags } from "./flags.ts";
 import { BUFFER_BYTES, POLICY_POLL_MS, STRICT_BUFFER_FACTOR } from "./limits.ts";
 import { type Destination, openFile, openStdout } from "./output/destination.ts";

@@ -48,6 +48,8 @@ export const views: readonly View[] = [
   { name: "matrix", path: "access?tab=matrix" },
   { name: "check", path: "access?tab=check&user=checkout&key=flags/new-cart" },
   { name: "maintenance", path: "maintenance" },
+  { name: "doctor", path: "doctor" },
+  { name: "audit", path: "audit" },
   { name: "changes", path: "changes", prepare: (page) => page.getByRole("option").first().waitFor() },
   { name: "change", path: "changes", prepare: (page) => page.getByRole("option", { name: "checkout/settings" }).first().click() },
   { name: "services", path: "services" },

@@ -2,8 +2,8 @@
 
 import { GrpcStatus } from "@kvorum/proto";
 import { parseTarget } from "@kvorum/server/extension";
+import type { DenialListener } from "../../plain-api/denial-topic.ts";
 import type { Auditor } from "../auditor.ts";
-import type { DenialListener } from "../denials.ts";
 import { AuditEvent } from "../event.ts";
 import { basicUser } from "./client-event.ts";
 

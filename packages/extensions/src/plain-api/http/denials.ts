@@ -1,8 +1,8 @@
 /** Passes the requests that the HTTP layer denies to the audit log. */
 
 import type { ExtensionHost, HttpExchange, Principal } from "@kvorum/server/extension";
-import { reportDenial } from "../../audit/denials.ts";
 import type { Caller } from "../data/calls.ts";
+import { reportDenial } from "../denial-topic.ts";
 import type { Problem } from "../problems.ts";
 
 /** @param caller - null if the request failed before or during authentication. */
