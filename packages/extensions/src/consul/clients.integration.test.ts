@@ -14,7 +14,8 @@ const httpCheck = (port: number) => ({ HTTP: `http://127.0.0.1:${port}/health`, 
 
 test("npm consul registers, reports health, discovers, and watches a key", async (t) => {
   const { port } = await startWithChecker(t);
-  const Consul = createRequire(import.meta.url)("consul");
+  const require = createRequire(import.meta.url);
+  const Consul = require("consul");
   const consul = new Consul({ host: "127.0.0.1", port });
   t.after(() => consul.destroy());
   const passing = async () =>
