@@ -52,7 +52,7 @@ const libraries = {
   },
 };
 
-/** Calls in each second, with a hundred of them on their way all the time. */
+/** Calls per second, with a hundred in flight. */
 async function load(durationMs, call) {
   const start = performance.now();
   let count = 0;

@@ -70,7 +70,7 @@ export async function compareClusters(options: ClusterComparisonOptions): Promis
           for (const member of cluster.members) member.launch();
           await cluster.allServing();
           for (const { role, load } of cases) {
-            // Asked anew for each case: a leader may lose its place under load.
+            // Looked up for each case, because the leader may change under load.
             const leader = await cluster.leader();
             const followers = cluster.members.filter((member) => member !== leader);
             const target = clusterTarget(cluster, role === "leader" ? leader : followers[0]!);
@@ -181,7 +181,7 @@ function startCluster(
   });
 }
 
-/** One after the other: a leader that stops hands over first, and waits if nobody can take it. */
+/** Sequentially: a leader transfers leadership before it stops, and waits if no member can take it. */
 async function stopAll(cluster: Cluster): Promise<void> {
   for (const member of cluster.members) await member.stop();
 }

@@ -38,7 +38,7 @@ test("every case runs with tiny parameters on the servers of this machine", {
     writeCases: writes,
     rounds: 1,
     warmUpMs: 20,
-    // A case goes on until it has an answer, however busy the machine is.
+    // A case continues until it has a response, however busy the host is.
     durationMs: 50,
     keysCount: 500,
     valueBytes: 64,

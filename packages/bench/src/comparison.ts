@@ -50,7 +50,7 @@ export interface MemoryMeasurement {
   readonly fillPerSecond: number;
   readonly filled: { readonly residentBytes: number; readonly anonymousBytes: number };
   readonly restarted: { readonly residentBytes: number; readonly anonymousBytes: number };
-  /** From spawn to the first healthy answer on the filled store. */
+  /** From spawn to the first successful health check on the filled store. */
   readonly startMs: number;
 }
 

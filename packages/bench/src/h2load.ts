@@ -2,7 +2,7 @@
  * Drives nghttp2's `h2load` with one gRPC request, as a second opinion on our own generator.
  *
  * h2load looks at HTTP statuses only, so a refused call would count as a success: the request is
- * sent once by our own client before and after the run and must be answered with OK, and puts must
+ * sent once by our own client before and after the run and must return status OK, and puts must
  * have moved the store's revision by as much as h2load counts. The key is fixed.
  */
 
@@ -61,7 +61,7 @@ export function wholeSeconds(ms: number): number {
   return Math.max(1, Math.round(ms / 1000));
 }
 
-/** Sends the request once, which must be answered with OK. @returns the store's revision then. */
+/** Sends the request once and requires status OK. @returns the revision of the store. */
 async function revisionAfterOne(port: number, path: string, request: Uint8Array): Promise<number> {
   using client = await RawClient.connect({ port });
   const reply = await client.call(path, request);

@@ -27,7 +27,7 @@ test("percentileUs() is exact below 128 and within 1 % above", () => {
   assert.equal(histogram.count, values.length);
 });
 
-test("LatencyHistogram answers zero when nothing was recorded and caps absurd values", () => {
+test("LatencyHistogram returns zero when nothing was recorded and caps absurd values", () => {
   const histogram = new LatencyHistogram();
   assert.equal(histogram.percentileUs(0.99), 0);
   assert.equal(histogram.meanUs, 0);

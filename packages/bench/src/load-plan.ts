@@ -26,7 +26,7 @@ export interface UnaryPlan extends LoadTarget {
   readonly streams: number;
   readonly warmUpMs: number;
   readonly durationMs: number;
-  /** The measured time goes on until there are so many replies; 1 unless given. */
+  /** The measurement continues until there are this many responses; 1 by default. */
   readonly minReplies?: number;
   /** Keys on a page; only for "page". */
   readonly pageKeys: number;

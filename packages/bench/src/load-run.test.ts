@@ -113,6 +113,6 @@ test("runLoad() fails when a stream is reset", async () => {
   );
 });
 
-test("runLoad() fails when nobody listens", async () => {
+test("runLoad() fails if the connection is refused", async () => {
   await assert.rejects(runLoad(plan(1, "put")), LoadError);
 });

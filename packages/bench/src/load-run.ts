@@ -1,7 +1,6 @@
 /**
- * Runs one load plan in this process. A reply that is not OK, a stream that ends, a lost
- * connection, or a reply that is too small to be right fails the whole run: a wrong answer is
- * never counted as speed.
+ * Runs one load plan in this process. An error status, a closed stream, a lost connection or a truncated
+ * response fails the whole run, so that an incorrect response never counts as throughput.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -13,7 +12,7 @@ import { totalCpuMs } from "./process-usage.ts";
 import { keyOf, prefillTxn, RequestBody } from "./request-bodies.ts";
 import { type WatchEvents, type WatchSummary, walkWatchResponse } from "./watch-events.ts";
 
-/** A run that got an answer that it must not get. */
+/** A run received an incorrect response. */
 export class LoadError extends Error {
   override readonly name = "LoadError";
 }
@@ -194,8 +193,8 @@ async function runUnary(plan: UnaryPlan): Promise<LoadResult> {
 }
 
 /**
- * Waits for the measured time in steps, so that a failed run ends early. On a busy machine a short
- * time may pass without a reply: then it goes on, up to the limit for replies.
+ * Waits for the measured time, polling so that a failed run stops early. On a busy host a short
+ * window may have no response. It is then extended, up to the response timeout.
  */
 async function untilMeasured(plan: UnaryPlan, state: LoopState): Promise<void> {
   const endMs = performance.now() + plan.durationMs;

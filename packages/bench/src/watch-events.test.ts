@@ -7,7 +7,7 @@ import { walkWatchResponse } from "./watch-events.ts";
 function walk(bytes: Uint8Array): { keys: string[]; created: boolean; canceled: boolean } {
   const keys: string[] = [];
   const summary = { created: false, canceled: false };
-  // The bytes stand in the middle of a larger buffer, as they do in a read buffer.
+  // The bytes are in the middle of a larger buffer, as in a read buffer.
   const padded = new Uint8Array(bytes.length + 20).fill(0xff);
   padded.set(bytes, 10);
   walkWatchResponse(
@@ -35,7 +35,7 @@ test("walkWatchResponse() finds the key of each event in order", () => {
   assert.deepEqual(walk(bytes), { keys, created: false, canceled: false });
 });
 
-test("walkWatchResponse() tells created and canceled", () => {
+test("walkWatchResponse() reports created and canceled", () => {
   assert.deepEqual(walk(etcdserverpb.encodeWatchResponse({ created: true })), {
     keys: [],
     created: true,

@@ -1,6 +1,6 @@
 /**
  * Walks an encoded WatchResponse without building objects: what a fan-out measurement needs is how
- * many events there are and which put each of them tells of.
+ * many events there are and which put caused each.
  */
 
 export interface WatchEvents {

@@ -78,7 +78,7 @@ async function probeMeanwhile(port: number, over: AbortSignal): Promise<Figure[]
   return [{ name: "longest /livez", value: longestMs, unit: "ms", better: "less" }];
 }
 
-/** No answer is seen sooner than this thread runs again; virtual machines stand still now and then. */
+/** A response is not seen before this thread runs again, and virtual machines stall occasionally. */
 async function ownPauses(_port: number, over: AbortSignal): Promise<Figure[]> {
   let longestMs = 0;
   do {

@@ -1,6 +1,6 @@
 /**
- * Asks for large answers with Node's own HTTP/2 client, and counts their bytes instead of
- * keeping them: a client that puts hundreds of megabytes together is slower than either server.
+ * Requests large responses with Node's HTTP/2 client and only counts their bytes. A client that
+ * assembles hundreds of megabytes is slower than either server.
  */
 
 import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders } from "node:http2";
@@ -16,7 +16,7 @@ const SILENCE_LIMIT_MS = 600_000;
 export interface PrefixRead {
   readonly prefix: string;
   readonly keysOnly: boolean;
-  /** A shorter answer is a wrong one. */
+  /** A shorter response is incorrect. */
   readonly leastBytes: number;
 }
 
@@ -35,12 +35,12 @@ export class CountingClient {
       settings: { initialWindowSize: WINDOW_BYTES },
     });
     session.once("connect", () => session.setLocalWindowSize(WINDOW_BYTES));
-    // The read that is under way fails as well, and so does the next one.
+    // The read in progress also fails, and so does the next one.
     session.on("error", () => {});
     this.#session = session;
   }
 
-  /** Resolves with the bytes of the answer. @throws LoadError */
+  /** Resolves with the size of the response in bytes. @throws LoadError */
   read({ prefix, keysOnly, leastBytes }: PrefixRead): Promise<number> {
     const request = etcdserverpb.encodeRangeRequest({ ...prefixRange(prefix), keysOnly });
     return this.call("KV/Range", request, leastBytes);

@@ -1,8 +1,8 @@
 /**
- * A few callers on three members that have just started: how fast is a put in the first second, and
- * after it? Once with the machine to themselves, once beside processes that want all of it.
+ * Put latency of a few clients on three members that have just started, in the first second and
+ * afterwards, on an idle host and on a busy one.
  *
- * The client runs in this process and is rehearsed, so that its own first calls do not count.
+ * The client runs in this process and is warmed up first, so that its own startup is not measured.
  */
 
 import type { LoadResult, UnaryPlan } from "../load-plan.ts";

@@ -1,6 +1,6 @@
 /**
  * What a gRPC proxy costs: the same member behind each server's proxy, one after the other. Calls
- * and events through it, and the processor time that it takes for them.
+ * and events through it, and the CPU time that it takes for them.
  */
 
 import { spawn } from "node:child_process";
@@ -63,7 +63,7 @@ async function startMember(site: ScenarioSite): Promise<MemberProcess> {
   return member;
 }
 
-/** Runs a load and says what the proxy took for a thousand answers or events, in milliseconds. */
+/** Runs a load and reports the proxy's CPU time per thousand responses or events, in milliseconds. */
 async function measure(
   proxy: Proxy,
   plan: UnaryPlan | WatchPlan,
@@ -72,7 +72,7 @@ async function measure(
   const load = await runLoadProcess(plan);
   const after = processUsage(proxy.pid)?.cpuMs;
   if (before === undefined || after === undefined) throw new LoadError("the proxy died");
-  // Answers of the warm-up cost as well, and come at the same rate.
+  // The CPU time includes the warm-up, whose responses arrive at the same rate.
   const warmUpShare = plan.kind === "unary" ? plan.warmUpMs / load.elapsedMs : 0;
   const thousands = (load.count * (1 + warmUpShare)) / 1000;
   return { load, cpuMs: (after - before) / thousands };

@@ -31,7 +31,7 @@ interface Kind {
   readonly name: string;
   readonly path: string;
   readonly perSecond: number;
-  /** The next request, and what to do with its answer. */
+  /** The next request and the handler of its response. */
   readonly next: () => {
     readonly body: Uint8Array;
     readonly done?: (response: Uint8Array) => void;
@@ -179,7 +179,7 @@ function kindsOf(keysCount: number): readonly Kind[] {
   ];
 }
 
-/** Sends what is due, whether the last answer has come or not, and waits for all answers. */
+/** Sends requests on schedule without waiting for earlier ones, then waits for all responses. */
 async function runKind(
   { connection, kind }: KindLoad,
   { durationMs, failures }: { readonly durationMs: number; readonly failures: string[] },

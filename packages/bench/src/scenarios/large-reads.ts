@@ -1,9 +1,9 @@
 /**
- * Whole prefixes read again and again beside small requests: how fast they come, what the others
- * notice of it, and what memory it takes; on one member, and on the leader of three on a busy machine.
- * And one list of many keys, with the longest time in which the member answered nobody.
+ * Repeated reads of whole prefixes alongside small requests: read rate, latency of the small requests,
+ * and memory, on one member and on the leader of three on a busy host. Also lists of many keys, with
+ * the longest latency of a concurrent get.
  *
- * The readers run in this process, puts and gets in processes of their own.
+ * The readers run in this process, and puts and gets in separate processes.
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
@@ -21,7 +21,7 @@ const KEY_BYTES = 24;
 const PREFIX = "large/";
 const SMALL_KEYS = { keyPrefix: "small/", keysCount: 1000, valueBytes: 100 };
 const MB = 1_000_000;
-/** How long small gets go on beside lists of keys. */
+/** Duration of the small gets that run concurrently with key lists. */
 const LIST_MS = 8000;
 /** Of the measured time, for a leader: `--seconds 120` makes ten minutes. */
 const LEADER_TIMES = 5;
@@ -99,7 +99,7 @@ function smallRequests(
   });
 }
 
-/** Large reads and all kinds of small requests at once. */
+/** Runs large reads and all kinds of small requests concurrently. */
 async function sideBySide(
   site: ScenarioSite,
   target: Target,
@@ -115,7 +115,7 @@ async function sideBySide(
   const figures = await Promise.all([
     readMeanwhile(target, read, end.signal),
     small.then(([puts, gets]): Figure[] => [
-      // They come as fast as they are answered, and take the processors from the large ones.
+      // These run in a closed loop, so a higher rate takes CPU time from the large reads.
       { name: "puts and gets", value: puts.perSecond + gets.perSecond, unit: "/s", better: "more" },
       ...latencyFigures("put", puts),
       ...latencyFigures("get", gets),

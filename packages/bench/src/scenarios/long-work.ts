@@ -1,6 +1,6 @@
 /**
- * Each kind of request that keeps a member at work for long, one after the other on 300,000 keys: how
- * long it takes, and the longest get of another client meanwhile.
+ * Runs each kind of long request in turn on 300,000 keys, and measures its duration and the longest
+ * concurrent get of another client.
  */
 
 import { once } from "node:events";
@@ -20,7 +20,7 @@ const WRITERS = 8;
 const LEASE = 1n;
 const PLAIN = "plain/";
 const LEASED = "leased/";
-/** Gets go on after the answer, for the commit and the collection that follow it. */
+/** Gets continue after the response, to cover the commit and garbage collection that follow it. */
 const AFTERMATH_MS = 700;
 const GET = { key: Buffer.from("small") };
 /** Only a hang takes so long. */

@@ -1,6 +1,6 @@
 /**
- * Runs a load against a server that answers everything with the same few bytes, so that the client
- * is compiled and warm before its first call to a member counts.
+ * Runs a load against a server with a fixed response, so that the client is compiled and warm before
+ * its first measured call.
  */
 
 import { once } from "node:events";
@@ -9,7 +9,7 @@ import type { AddressInfo } from "node:net";
 import type { UnaryPlan } from "../load-plan.ts";
 import { runLoad } from "../load-run.ts";
 
-/** An empty header of an answer, in gRPC's framing. */
+/** A gRPC message with an empty response header. */
 const ANSWER = Buffer.from([0, 0, 0, 0, 2, 0x0a, 0]);
 
 /** The plan's port does not matter. */

@@ -1,8 +1,7 @@
 /**
- * A scenario is a situation from the life of a cluster that one load case cannot describe: members
- * that have just started, a busy machine, several kinds of requests side by side. It runs once for
- * each server and round, in alternating order, and returns figures; the report sets them side by
- * side. To add one, write a file beside this one and list it in `all-scenarios.ts`.
+ * A scenario is a situation that one load case cannot describe, such as members that have just started,
+ * a busy host, or several kinds of concurrent requests. It runs once per server and round, in
+ * alternating order, and returns figures. To add one, list it in `all-scenarios.ts`.
  */
 
 import {
@@ -42,7 +41,7 @@ export interface Scenario {
   readonly runsOnce?: boolean;
   /** A program that few machines have: without it on PATH the scenario is left out. */
   readonly needs?: string;
-  /** @throws LoadError on a wrong answer, which fails the whole comparison. */
+  /** @throws LoadError on an incorrect response, which fails the whole comparison. */
   run(site: ScenarioSite): Promise<readonly Figure[]>;
 }
 

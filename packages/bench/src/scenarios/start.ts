@@ -1,6 +1,6 @@
 /**
- * What it costs to start a member: matters where many start at once, or the machine is busy. And how long
- * the `etcdctl` beside it takes for a get. No program in JavaScript is quicker than an empty `node`.
+ * The cost of starting a member, which matters if many start together or the host is busy, and the
+ * duration of `etcdctl get`. An empty Node.js process is the lower bound for both.
  */
 
 import { execFile } from "node:child_process";

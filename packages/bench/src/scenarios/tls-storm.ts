@@ -1,4 +1,4 @@
-/** What clients that are connected feel while a thousand others open TLS connections at once. */
+/** The latency of connected clients while a thousand others open TLS connections concurrently. */
 
 import { freePorts } from "@kvorum/testkit";
 import type { UnaryOperation, UnaryPlan } from "../load-plan.ts";
