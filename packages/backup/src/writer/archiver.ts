@@ -13,7 +13,7 @@ import { BackupError, messageOf } from "../errors.ts";
 import type { Manifest } from "../format/metadata.ts";
 import { chainName, manifestName } from "../format/names.ts";
 import { CHAIN_CHECK_MS, MAX_RETRY_MS, SEGMENT_MARKS } from "../limits.ts";
-import { describeProblem } from "../replay/verify.ts";
+import { describeProblem, type Verification } from "../replay/verify.ts";
 import { ChainWriter, type WriterContext } from "./chain-writer.ts";
 import { runJob } from "./jobs.ts";
 import { openArchive } from "./open-archive.ts";
@@ -238,12 +238,14 @@ class Archiver {
 
   async #verify(chain: string): Promise<void> {
     const { member, settings } = this.#context;
-    const { depth, problems } = await runJob("low", (job) =>
-      job.verify(settings, member, chain),
-    ).finally(
+    let result: Verification;
+    try {
+      result = await runJob("low", (job) => job.verify(settings, member, chain));
+    } finally {
       // A job that was killed leaves its files.
-      () => emptyDirectory(member.workDirectory),
-    );
+      await emptyDirectory(member.workDirectory);
+    }
+    const { depth, problems } = result;
     this.#notBeforeMs.verify = performance.now() + settings.verifyIntervalMs;
     if (problems[0] !== undefined) {
       const others = problems.length > 1 ? ` (and ${problems.length - 1} more problems)` : "";
