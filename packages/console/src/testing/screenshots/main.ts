@@ -3,7 +3,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
-import { repositoryRoot } from "@kvorum/testkit";
+import { repositoryRoot, TemporaryDirectory } from "@kvorum/testkit";
 import type { Page } from "playwright-core";
 import { DESKTOP, openTab, PHONE, settled, skipWithoutBrowser } from "../browser.ts";
 import { ConsoleCluster, ROOT } from "../console-cluster.ts";
@@ -29,6 +29,7 @@ const folder = resolve(
   values.all ?? join(repositoryRoot, "docs/images"),
 );
 const fixture = new ConsoleCluster();
+const backups = TemporaryDirectory.create({ name: "backups" });
 
 async function withView(
   view: View,
@@ -71,7 +72,12 @@ async function captureVariants(view: View): Promise<void> {
 
 try {
   mkdirSync(folder, { recursive: true });
-  await fixture.start([...CATALOG_FLAGS, "--auto-defrag", "--auto-space-recovery"]);
+  await fixture.start([
+    ...CATALOG_FLAGS,
+    "--auto-defrag",
+    "--auto-space-recovery",
+    `--backup-url=${backups.path}`,
+  ]);
   await loadSampleData(fixture);
   await loadSampleCatalog(fixture);
   await fixture.enableAuth();
@@ -83,4 +89,5 @@ try {
   console.log(`wrote the screenshots to ${folder}`);
 } finally {
   await fixture.stop();
+  backups.remove();
 }
