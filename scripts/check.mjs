@@ -232,7 +232,7 @@ for (const name of readdirSync(join(root, "packages"))) {
   if (!existsSync(join(folder, "package.json"))) continue;
   const layer = layers[name];
   if (layer === undefined) {
-    report(folder, "this package has no place in the layers of scripts/check.mjs");
+    report(folder, "this package is missing from the layers in scripts/check.mjs");
     continue;
   }
   const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
@@ -306,13 +306,14 @@ for (const name of readdirSync(join(root, "packages"))) {
     }
     if (timedByPorts.has(name) && !test && !file.endsWith(join("packages", timerPort))) {
       if (/(?<![.\w])set(?:Timeout|Interval)\(|"node:timers/.test(text)) {
-        report(file, `timers are those of ${timerPort}`);
+        report(file, `use the timers of ${timerPort}`);
       }
     }
     for (const finding of citationFindings(root, raw)) report(file, finding);
     if (/\b(?:TODO|FIXME|XXX|HACK)\b(?!\(#\d+\))/.test(raw))
       report(file, "a marker without an issue number");
-    if (/\b(?:test|it|describe)\.(?:only|skip|todo)\b/.test(text)) report(file, "a narrowed test");
+    if (/\b(?:test|it|describe)\.(?:only|skip|todo)\b/.test(text))
+      report(file, "a focused or skipped test");
     if (/\.\.\.\{/.test(text)) {
       report(file, "spreading an object literal disables the check for excess properties");
     }

@@ -31,7 +31,7 @@ export function citationFindings(root, text) {
     }
     for (const [number] of list.matchAll(new RegExp(NUMBER, "g"))) {
       if (!page.has(number))
-        findings.push(`cites docs/spec/${name}.md ${number}, which is not there`);
+        findings.push(`cites docs/spec/${name}.md ${number}, which does not exist`);
     }
   }
   return findings;

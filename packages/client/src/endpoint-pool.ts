@@ -309,7 +309,7 @@ export class EndpointPool {
     }
     if (!channel.isOpen) {
       channel.close();
-      this.#failed(slot, new Error("the server takes no calls on a new connection"));
+      this.#failed(slot, new Error("the new connection does not accept calls"));
       return;
     }
     slot.state = "ready";

@@ -82,7 +82,8 @@ function tcpAddress(authority: string, text: string): { kind: "tcp"; host: strin
   }
   const host = match[1] ?? match[2] ?? "";
   const port = Number(match[3]);
-  if (port > 65535) throw new EndpointError(`endpoint ${JSON.stringify(text)} has port ${port}`);
+  if (port > 65535)
+    throw new EndpointError(`endpoint ${JSON.stringify(text)} has invalid port ${port}`);
   // Go dials localhost if the host is empty.
   return { kind: "tcp", host: host === "" ? "localhost" : host, port };
 }

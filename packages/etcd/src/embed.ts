@@ -68,7 +68,7 @@ export async function startMember(options: EmbeddedMemberOptions = {}): Promise<
   });
   if (decision.action === "exit") throw new StartRefused(output.reason(), decision.exitCode);
   const { config, log } = decision;
-  if (config.proxy.mode !== "off") throw new StartRefused("--proxy asks for no member");
+  if (config.proxy.mode !== "off") throw new StartRefused("--proxy does not start a member");
   const server = await startWithDiscovery(config, log);
   const stop = () => server.stop();
   return {
@@ -108,12 +108,12 @@ class StartLog implements LogSink {
     } catch (error) {
       if (this.#hasWarned) return;
       this.#hasWarned = true;
-      process.emitWarning(`the log callback of an etcd member throws: ${String(error)}`);
+      process.emitWarning(`the log callback of an etcd member threw: ${String(error)}`);
     }
   }
 
   reason(): string {
-    return this.#error ?? this.#first ?? "the flags ask for no member";
+    return this.#error ?? this.#first ?? "these flags do not start a member";
   }
 
   flush(): void {}

@@ -148,5 +148,5 @@ test("an embedded member does not depend on what its program does with the log",
   assert.equal((await fetch(`${client}/health`)).status, 200);
   await member.stop();
   const own = warnings.filter((text) => text.includes("log callback"));
-  assert.deepEqual(own, ["the log callback of an etcd member throws: Error: the log is closed"]);
+  assert.deepEqual(own, ["the log callback of an etcd member threw: Error: the log is closed"]);
 });

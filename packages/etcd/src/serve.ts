@@ -157,7 +157,7 @@ async function runProxy(config: ServerConfig, log: Logger): Promise<void> {
     const { startProxy } = await import("./proxy/run-http-proxy.ts");
     proxy = await startProxy(config, log);
   } catch (error) {
-    log.fatal("the proxy cannot start", { error: describeStartupFailure(error).error });
+    log.fatal("failed to start proxy", { error: describeStartupFailure(error).error });
     log.flush();
     process.exit(1);
   }

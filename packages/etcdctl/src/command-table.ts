@@ -18,7 +18,7 @@ const endpointCluster = bool("cluster", "use all endpoints from the cluster memb
 const peerUrls = text("peer-urls", "comma separated peer URLs for the member");
 const checkFlags = (prefix: string): readonly FlagSpec[] => [
   {
-    ...text("load", "The load; s(mall), m(edium), l(arge) or xl(arge)", "s"),
+    ...text("load", "Workload size: s(mall), m(edium), l(arge) or xl(arge)", "s"),
     choices: ["s", "m", "l", "xl"],
   },
   text("prefix", "The prefix for writing the keys", prefix),
@@ -244,7 +244,7 @@ export const root: Command = {
         {
           name: "status",
           positionals: "<filename>",
-          summary: "Prints what a snapshot file holds; the same as 'etcdutl snapshot status'",
+          summary: "Prints the status of a snapshot file; the same as 'etcdutl snapshot status'",
           load: async () => (await import("./commands/offline.ts")).runOffline,
         },
       ],
@@ -489,14 +489,14 @@ export const root: Command = {
     ),
     {
       name: "__complete",
-      summary: "Lists what may follow on a command line, for completion scripts",
+      summary: "Lists completion candidates for shell completion scripts",
       isHidden: true,
       takesRawWords: true,
       load: async () => (await import("./commands/completion.ts")).complete,
     },
     {
       name: "options",
-      summary: "Prints the options that every command takes",
+      summary: "Prints the global options",
       isHidden: true,
       load: async () => (await import("./commands/options.ts")).run,
     },

@@ -45,7 +45,7 @@ export function applyEnvironment(call: CommandCall, knownVariables: readonly str
       if (!(error instanceof ValueError)) throw error;
       if (flag.name !== "command-timeout") continue;
       flags.reset(flag);
-      warn("invalid environment variable is ignored", `${name}=${value}`, { error: error.message });
+      warn("ignoring invalid environment variable", `${name}=${value}`, { error: error.message });
     }
   }
   for (const name of knownVariables) if (terminal.env[name]) used.add(name);

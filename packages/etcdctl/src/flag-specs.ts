@@ -28,7 +28,7 @@ export const getFlags: readonly FlagSpec[] = [
   int("max-create-rev", "Maximum create revision"),
   int("min-mod-rev", "Minimum modification revision"),
   int("max-mod-rev", "Maximum modification revision"),
-  bool("stream", "Receive the result in parts, on one stream"),
+  bool("stream", "Stream the result in chunks"),
 ];
 
 export const putFlags: readonly FlagSpec[] = [

@@ -9,7 +9,7 @@ export const globalFlags: readonly FlagSpec[] = [
     name: "auth-jwt-token",
     type: "string",
     defaultValue: "",
-    usage: "JWT token for authentication; with it --user and --password are not used",
+    usage: "JWT token for authentication (overrides --user and --password)",
   },
   {
     name: "cacert",
@@ -33,7 +33,7 @@ export const globalFlags: readonly FlagSpec[] = [
     name: "debug",
     type: "bool",
     defaultValue: false,
-    usage: "show the effective settings and what the client does",
+    usage: "print the effective settings and enable client-side debug logging",
   },
   {
     name: "dial-timeout",
@@ -101,19 +101,19 @@ export const globalFlags: readonly FlagSpec[] = [
     name: "max-recv-bytes",
     type: "int",
     defaultValue: 0n,
-    usage: "largest response in bytes (0 means 2^31-1)",
+    usage: "maximum response size in bytes (0 means 2^31-1)",
   },
   {
     name: "max-request-bytes",
     type: "int",
     defaultValue: 0n,
-    usage: "largest request in bytes (0 means 2097152)",
+    usage: "maximum request size in bytes (0 means 2097152)",
   },
   {
     name: "password",
     type: "string",
     defaultValue: "",
-    usage: "password for authentication; with it --user is the name alone",
+    usage: "password for authentication (if set, --user must not include a password)",
   },
   {
     name: "user",

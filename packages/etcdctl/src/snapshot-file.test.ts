@@ -52,7 +52,10 @@ test("SnapshotFile refuses what is cut or damaged and leaves nothing", () => {
   for (const [bytes, message] of [
     [snapshotOf(1).subarray(0, 1024), /^sha256 checksum not found \[bytes: 1024\]$/],
     [new Uint8Array(0), /^sha256 checksum not found \[bytes: 0\]$/],
-    [damaged, /^snapshot was damaged on its way: expected sha256 [0-9a-f]{64}, got [0-9a-f]{64}$/],
+    [
+      damaged,
+      /^snapshot was corrupted in transit: expected sha256 [0-9a-f]{64}, got [0-9a-f]{64}$/,
+    ],
   ] as const) {
     const file = new SnapshotFile(path);
     file.write(bytes);

@@ -66,7 +66,7 @@ export class SnapshotFile {
     const expected = Buffer.from(this.#tail).toString("hex");
     if (actual !== expected) {
       throw interrupted(
-        `snapshot was damaged on its way: expected sha256 ${expected}, got ${actual}`,
+        `snapshot was corrupted in transit: expected sha256 ${expected}, got ${actual}`,
       );
     }
     attempt("could not fsync snapshot", () => fsyncSync(this.#descriptor), `sync ${this.partPath}`);

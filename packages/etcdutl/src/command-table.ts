@@ -4,7 +4,7 @@ import { bool, type Command, int, text, unsupportedCommand } from "@kvorum/comma
 import { globalFlags } from "./global-flags.ts";
 import { restoreFlags, statusFlags } from "./restore/restore-flags.ts";
 
-const walDirFlag = text("wal-dir", "the member's log directory, if it has a separate one");
+const walDirFlag = text("wal-dir", "WAL directory of the member, if separate");
 
 export const root: Command = {
   name: "etcdutl",
@@ -19,13 +19,13 @@ export const root: Command = {
     },
     {
       name: "hand-back",
-      summary: "Writes the data of a stopped member as a directory that Go etcd starts on",
+      summary: "Exports the data of a stopped member as a data directory for Go etcd",
       flags: [
         text("data-dir", "the data directory of the stopped member; it is not changed"),
         walDirFlag,
-        text("output-dir", "the directory to write; it must be absent or empty"),
-        text("output-wal-dir", "a separate directory for the new log"),
-        text("target-version", "the etcd release to write for, X.Y; by default the cluster's"),
+        text("output-dir", "output directory; must be empty or not exist"),
+        text("output-wal-dir", "separate output directory for the WAL"),
+        text("target-version", "target etcd version, X.Y (default: the cluster version)"),
       ],
       load: async () => (await import("./commands/hand-back.ts")).run,
     },
@@ -33,7 +33,7 @@ export const root: Command = {
       name: "hashkv",
       positionals: "<filename>",
       summary: "Prints the KV history hash of a given file",
-      flags: [int("rev", "maximum revision to hash; the latest one by default"), ...statusFlags],
+      flags: [int("rev", "maximum revision to hash (default: latest revision)"), ...statusFlags],
       load: async () => (await import("./commands/hashkv.ts")).run,
     },
     {
@@ -42,8 +42,8 @@ export const root: Command = {
       flags: [
         text("data-dir", "the data directory of the stopped member"),
         walDirFlag,
-        text("target-version", "the etcd release that is to open it, X.Y"),
-        bool("force", "set the version even where the data may not fit it"),
+        text("target-version", "target etcd version, X.Y"),
+        bool("force", "set the version even if the data may be incompatible"),
       ],
       load: async () => (await import("./commands/migrate.ts")).run,
     },
@@ -61,7 +61,7 @@ export const root: Command = {
         {
           name: "status",
           positionals: "<filename>",
-          summary: "Prints what a snapshot file holds",
+          summary: "Prints the status of a snapshot file",
           flags: statusFlags,
           load: async () => (await import("./commands/snapshot-status.ts")).run,
         },
@@ -89,7 +89,7 @@ export const root: Command = {
     ),
     {
       name: "__complete",
-      summary: "Lists what may follow on a command line, for completion scripts",
+      summary: "Lists completion candidates for shell completion scripts",
       isHidden: true,
       takesRawWords: true,
       load: async () => (await import("./commands/completion.ts")).complete,

@@ -8,7 +8,7 @@ export const globalFlags: readonly FlagSpec[] = [
     name: "timeout",
     type: "duration",
     defaultValue: TEN_SECONDS_NS,
-    usage: "time to wait for the lock of the database file, 0 for ever",
+    usage: "time to wait for the database file lock; 0 waits indefinitely",
   },
   {
     name: "write-out",

@@ -16,7 +16,7 @@ import type { EtcdOptions, EtcdTls } from "./options.ts";
 export function createClient(options: EtcdOptions): Client {
   const { endpoints = "localhost:2379", user, password, token } = options;
   if ((user === undefined) !== (password === undefined)) {
-    throw new TypeError("user and password go together");
+    throw new TypeError("user and password must be set together");
   }
   const credentials =
     token !== undefined

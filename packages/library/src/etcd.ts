@@ -61,7 +61,7 @@ export class Etcd extends Store<string> {
     const { serviceName: suffix = "", ...rest } = options;
     const { endpoints, errors } = await findEndpoints(domain, { suffix });
     if (endpoints.length > 0) return new Etcd({ ...rest, endpoints });
-    throw new Error(`no etcd found in DNS below ${domain}: ${errors.join("; ")}`);
+    throw new Error(`no etcd SRV records found for ${domain}: ${errors.join("; ")}`);
   }
 
   /** Lists, adds and removes cluster members. */

@@ -50,7 +50,7 @@ test("what is no range is refused instead of taken for everything", async () => 
   for (const [slip, message] of [
     [{ prefx: "b" }, /got one with "prefx"/],
     [{ key: "b" }, /got one with "key"/],
-    [{ prefix: "b", from: "c" }, /either a prefix, or from and to/],
+    [{ prefix: "b", from: "c" }, /either prefix, or from and to/],
     [["b"], /expected a range/],
     [[], /expected a range/],
     [new Map([["prefix", "b"]]), /expected a range/],
@@ -68,6 +68,6 @@ test("atomically refuses an empty key", async () => {
   const { store } = await filled();
   await assert.rejects(
     store.atomically((view) => view.get("")),
-    /at least one byte/,
+    /must not be empty/,
   );
 });

@@ -144,7 +144,7 @@ export function keyBytes(key: Key): Uint8Array {
 /** Like keyBytes(), but also rejects an empty key. */
 export function wholeKeyBytes(key: Key): Uint8Array {
   const bytes = keyBytes(key);
-  if (bytes.length === 0) throw new TypeError("a key has at least one byte");
+  if (bytes.length === 0) throw new TypeError("a key must not be empty");
   return bytes;
 }
 
@@ -161,7 +161,7 @@ function checkRange(range: KeyRange): void {
   }
   const { from, to } = range as { readonly from?: Key; readonly to?: Key };
   if ("prefix" in range && (from !== undefined || to !== undefined)) {
-    throw new TypeError("a range has either a prefix, or from and to");
+    throw new TypeError("a range must have either prefix, or from and to");
   }
   // A Map or a Promise has no own properties, so it would select every key.
   const prototype: unknown = Object.getPrototypeOf(range);

@@ -41,7 +41,7 @@ export class RaftEventHandler implements EffectLoopEvents {
     const { appliedLog, applyTiming, duties, leadership, logger, loop, upkeep, waiters } =
       this.#parts;
     if (outcome.fault !== null) {
-      logger.warn("left out an entry of the log that no member writes", {
+      logger.warn("skipped an invalid log entry", {
         index: entry.Index,
         reason: outcome.fault,
       });

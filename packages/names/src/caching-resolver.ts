@@ -71,7 +71,7 @@ export class CachingResolver {
     const isFresh = this.#clock.monotonicMs() - entry.respondedAtMs < FRESH_MS;
     if (!isFresh) {
       const error = await this.#answered(name, entry);
-      if (entry.addresses.length === 0) throw error ?? noAddress(name, "no answer in time");
+      if (entry.addresses.length === 0) throw error ?? noAddress(name, "request timed out");
     }
     return entry.addresses;
   }
@@ -132,7 +132,7 @@ export class CachingResolver {
   #lookUp(name: string, entry: Entry): void {
     const end = new AbortController();
     const deadline = this.#timers.after(LOOKUP_DEADLINE_MS, () =>
-      end.abort(new Error("no answer in time")),
+      end.abort(new Error("request timed out")),
     );
     const settle = (error: Error | null): void => {
       deadline.cancel();

@@ -190,7 +190,7 @@ test("CachingResolver goes to the last good addresses where no answer or an erro
 test("CachingResolver gives up on a name that never had an answer, and asks again", async () => {
   const { time, book, asked } = manualNames();
   const lost = book.addresses("m1");
-  const outcome = assert.rejects(lost, { message: "lookup m1: no answer in time" });
+  const outcome = assert.rejects(lost, { message: "lookup m1: request timed out" });
   time.advance(LOOKUP_DEADLINE_MS);
   await outcome;
   const found = book.addresses("m1");

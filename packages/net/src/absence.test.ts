@@ -23,7 +23,7 @@ test("an unknown host name proves absence, but a DNS failure or a timeout does n
   const check = (lookup: LookupFunction, limitMs = timeoutMs) =>
     isServerAbsent("https://etcd-1.test:2379", { timeoutMs: limitMs, lookup });
   assert.equal(await check(failing("lookup etcd-1.test: no such host")), true);
-  assert.equal(await check(failing("lookup etcd-1.test: no answer in time")), false);
+  assert.equal(await check(failing("lookup etcd-1.test: request timed out")), false);
   const keepAlive = setTimeout(() => {}, timeoutMs);
   assert.equal(await check(() => {}, 1), false);
   clearTimeout(keepAlive);

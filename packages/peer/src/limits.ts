@@ -105,11 +105,11 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
 export function transportLimits(given: Partial<TransportLimits>): TransportLimits {
   const limits: TransportLimits = { ...DEFAULT_TRANSPORT_LIMITS, ...given };
   for (const [name, value] of Object.entries(limits)) {
-    assert(value > 0, `limit ${name} is ${value}, not above zero`);
+    assert(value > 0, `limit ${name} must be positive, got ${value}`);
   }
   assert(
     limits.linkHeartbeatMs < limits.stalledMs,
-    "link heartbeats come no more often than a silent connection is given up",
+    "the link heartbeat interval must be shorter than the stall timeout",
   );
   return limits;
 }

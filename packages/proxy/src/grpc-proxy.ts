@@ -165,15 +165,15 @@ export class GrpcProxy {
     const { hub, cache, leasing } = this;
     const families: readonly (readonly [string, string, () => number])[] = [
       ["watchers_coalescing_total", "Watchers that share a watch.", () => hub.watchersCount],
-      ["events_coalescing_total", "Events that shared watches got.", () => hub.eventsCount],
-      ["upstream_watches", "Watches that the cluster sees.", () => hub.upstreamCount],
-      ["cache_keys_total", "Ranges whose answer is kept.", () => cache.size],
-      ["cache_hits_total", "Ranges that were answered from the cache.", () => cache.hitsCount],
+      ["events_coalescing_total", "Events received by shared watches.", () => hub.eventsCount],
+      ["upstream_watches", "Watches open on the cluster.", () => hub.upstreamCount],
+      ["cache_keys_total", "Cached range responses.", () => cache.size],
+      ["cache_hits_total", "Ranges served from the cache.", () => cache.hitsCount],
       ["cache_misses_total", "Ranges that were not in the cache.", () => cache.missesCount],
       ["owned_keys", "Keys that this proxy owns.", () => leasing?.ownedCount ?? 0],
       [
         "owned_answers_total",
-        "Reads of owned keys that needed no call of the cluster.",
+        "Reads of owned keys served locally.",
         () => leasing?.respondsWithCount ?? 0,
       ],
     ];

@@ -440,7 +440,7 @@ function createHttp2(
     },
     observer: {
       limitReached: ({ limit, address }) =>
-        logger.warn("a client connection met a limit", { limit, "remote-address": address }),
+        logger.warn("client connection reached a limit", { limit, "remote-address": address }),
       handlerFailed: ({ path, error }) => member.fail(new HandlerError(path, error)),
       ...(config.extensiveMetrics
         ? { callEnded: ({ path, durationMs }) => grpc.observe(path, durationMs) }

@@ -119,5 +119,5 @@ async function handOver(member: GrpcMember, logger: Logger, timers: Timers): Pro
     });
   });
   if (isDone) logger.info("leadership transfer finished", names);
-  else logger.warn("leadership transfer failed", { ...names, error: "it took too long" });
+  else logger.warn("leadership transfer failed", { ...names, error: "timed out" });
 }

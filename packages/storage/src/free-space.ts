@@ -44,7 +44,7 @@ export function requireFreeSpace(
     action: "create",
     path: copy.path,
     cause: new Error(
-      `no space left on device for ${copy.sizeBytes} bytes and the ${SPARE_DISK_BYTES} that stay free`,
+      `no space left on device for ${copy.sizeBytes} bytes plus a reserve of ${SPARE_DISK_BYTES}`,
     ),
     systemCode: "ENOSPC",
   });

@@ -451,6 +451,6 @@ function keyspaceRecords(backend: Backend): KeyspaceRecords {
 function metaCounter(backend: Backend, key: Uint8Array): number {
   const value = backend.get("meta", key);
   if (value === undefined) return 0;
-  assert(value.length === 8, `meta/${bytesToUtf8(key)} is no 64-bit counter`);
+  assert(value.length === 8, `meta/${bytesToUtf8(key)} is not a 64-bit counter`);
   return decodeUint64(value);
 }

@@ -44,7 +44,7 @@ test("arguments that it does not know are refused with the usage", async () => {
   const around = surroundings();
   assert.equal(await runTestServer(["--port", "x"], around), 2);
   assert.equal(await runTestServer(["--prot", "1"], around), 2);
-  assert.match(around.errors[0]!, /--port takes a whole number, got "x"/);
+  assert.match(around.errors[0]!, /--port must be a non-negative integer, got "x"/);
   assert.match(around.errors[1]!, /--prot/);
   assert.equal(await runTestServer(["--help"], around), 0);
   assert.match(around.printed[0]!, /Usage: kvorum test-server/);

@@ -5,12 +5,12 @@ import { startEtcd } from "./test-etcd.ts";
 
 const USAGE = `Usage: kvorum test-server [--port N] [--members N] [--json] [--with-stdin]
 
-Runs members that keep everything in memory, until SIGINT or SIGTERM.
+Runs an in-memory cluster until SIGINT or SIGTERM.
 
-  --port N       client port of the first member; the others take the next ones (default: free ports)
-  --members N    members of one cluster (default 1)
-  --json         print one line such as {"endpoints":["http://127.0.0.1:40001"]} when they are ready
-  --with-stdin   end with standard input too: with the test that started it, however that ends
+  --port N       client port of the first member; others use the next ports (default: free ports)
+  --members N    number of members (default 1)
+  --json         when ready, print one line such as {"endpoints":["http://127.0.0.1:40001"]}
+  --with-stdin   also exit when standard input closes, such as when the parent process exits
 `;
 
 export interface TestServerSurroundings {
@@ -71,5 +71,5 @@ export async function runTestServer(
 
 function wholeNumber(name: string, text: string): number {
   if (/^\d{1,5}$/.test(text)) return Number(text);
-  throw new Error(`--${name} takes a whole number, got ${JSON.stringify(text)}`);
+  throw new Error(`--${name} must be a non-negative integer, got ${JSON.stringify(text)}`);
 }

@@ -48,7 +48,7 @@ export class Links {
             return (urls: readonly string[], ...rest: unknown[]) =>
               urls.some((url) => this.#areJoined(name, this.#urls.get(url)))
                 ? method.call(requests, urls, ...rest)
-                : Promise.reject(new PeerRequestError("the member is cut off"));
+                : Promise.reject(new PeerRequestError("the member is isolated"));
           },
         }),
     };

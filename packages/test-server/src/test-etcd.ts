@@ -38,7 +38,7 @@ export async function startEtcd(options: TestEtcdOptions = {}): Promise<TestEtcd
   checkOptions("startEtcd()", options, schema);
   const { members: count = 1, port = 0, flags = {}, log = null } = options;
   if (!Number.isInteger(count) || count < 1 || count > MAX_MEMBERS) {
-    throw new TypeError(`a test cluster has 1 to ${MAX_MEMBERS} members`);
+    throw new TypeError(`a test cluster must have 1 to ${MAX_MEMBERS} members`);
   }
   const time = new ElasticTime();
   const links = new Links();
@@ -156,7 +156,7 @@ export class TestEtcd {
     using client = new Etcd({ endpoints: this.endpoints });
     const { auth, maintenance } = client;
     if (await auth.isEnabled()) {
-      throw new Error("disable auth before reset(): it needs an account that this server has not");
+      throw new Error("disable auth before reset(): the test server has no credentials");
     }
     await client.deleteAll({});
     for (const id of await client.leases()) await client.revoke(id);

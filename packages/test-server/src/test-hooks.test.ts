@@ -14,7 +14,7 @@ for (const name of ["one test", "and the next"]) {
 }
 
 runner.test("before the first test there is no server", () => {
-  assert.throws(() => early.client, /as soon as tests run/);
+  assert.throws(() => early.client, /until tests start/);
 });
 
 runner.test("it goes on while the timers of a test stand still", async (t) => {

@@ -31,7 +31,7 @@ export interface EtcdForTests {
 export function etcdForTests(hooks: TestHooks, options: TestEtcdOptions = {}): EtcdForTests {
   const started: { server?: TestEtcd; client?: Etcd } = {};
   const existing = <Part>(part: Part | undefined): Part => {
-    if (part === undefined) throw new Error("the server is there as soon as tests run");
+    if (part === undefined) throw new Error("the server is not available until tests start");
     return part;
   };
   const before = "beforeAll" in hooks ? hooks.beforeAll : hooks.before;

@@ -131,7 +131,7 @@ export class TestMember {
       clock: this.#time,
       timers: this.#time,
       readFile: () => {
-        throw new Error("a test server reads no configuration file");
+        throw new Error("a test server does not support configuration files");
       },
       writeStdout: (text) => void output.push(text),
       writeStderr: (text) => void output.push(text),

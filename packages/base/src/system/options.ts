@@ -40,10 +40,16 @@ export const must = {
   object: rule("an object", isRecord),
   number: rule("a number", (value) => typeof value === "number" && !Number.isNaN(value)),
   positive: rule("a positive number", (value) => Number.isFinite(value) && Number(value) > 0),
-  nonNegative: rule("a number from 0 up", (value) => Number.isFinite(value) && Number(value) >= 0),
-  count: rule("an integer from 0 up", (value) => Number.isSafeInteger(value) && Number(value) >= 0),
+  nonNegative: rule(
+    "a non-negative number",
+    (value) => Number.isFinite(value) && Number(value) >= 0,
+  ),
+  count: rule(
+    "a non-negative integer",
+    (value) => Number.isSafeInteger(value) && Number(value) >= 0,
+  ),
   positiveCount: rule(
-    "an integer from 1 up",
+    "a positive integer",
     (value) => Number.isSafeInteger(value) && Number(value) >= 1,
   ),
   strings: rule(

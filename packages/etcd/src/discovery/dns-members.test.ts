@@ -146,6 +146,6 @@ test("one who is no member takes every record, and needs none of its own", async
   assert.deepEqual(urls, ["http://a.test:1", "http://[::1]:2"]);
   await assert.rejects(
     peerUrlsByDns(discovery, async () => []),
-    /^Error: discovery: example\.test announces no members$/,
+    /^Error: discovery: no members found in the SRV records of example\.test$/,
   );
 });

@@ -39,7 +39,9 @@ export async function peerUrlsByDns(
   }
   if (urls.length > 0) return urls;
   const reason = errors.length > 0 ? `: ${errors.join("; ")}` : "";
-  throw new Error(`discovery: ${discovery.srvDomain} announces no members${reason}`);
+  throw new Error(
+    `discovery: no members found in the SRV records of ${discovery.srvDomain}${reason}`,
+  );
 }
 
 /** Returns null if discovery fails, after logging the reason as etcd does. */
@@ -71,7 +73,8 @@ export async function membersByDns(
     log.warn("failed to resolve during SRV discovery", { error: errors.join("\n") });
   }
   if (members.length === 0) {
-    const reason = errors.length > 0 ? errors.join("\n") : `${srvDomain} announces no members`;
+    const reason =
+      errors.length > 0 ? errors.join("\n") : `no members found in the SRV records of ${srvDomain}`;
     log.fatal("discovery failed", { error: `error setting up initial cluster: ${reason}` });
     return null;
   }

@@ -136,7 +136,7 @@ class TokenDiscovery {
       } catch (error) {
         const isAway = error instanceof ClientError && AWAY.has(error.status);
         if (!isAway) throw error;
-        this.#log.warn("failed to reach the discovery service; trying again", {
+        this.#log.warn("failed to reach the discovery service; retrying", {
           reason: error.description,
           backoff: `${pauseMs / 1000}s`,
         });
@@ -185,13 +185,14 @@ class TokenDiscovery {
     try {
       this.#logWaiting(initialMembers);
       for await (const { events, canceled, cancelReason } of watch) {
-        if (canceled) throw new DiscoveryError(`waiting for others ended: ${cancelReason}`);
+        if (canceled)
+          throw new DiscoveryError(`watch for other members was canceled: ${cancelReason}`);
         if (events.length === 0) continue;
         initialMembers = await this.#founders();
         if (initialMembers.registered.length >= initialMembers.sizeCount) return initialMembers;
         this.#logWaiting(initialMembers);
       }
-      throw new DiscoveryError("waiting for others ended");
+      throw new DiscoveryError("watch for other members was closed");
     } finally {
       watches.close();
     }
@@ -253,6 +254,6 @@ function credentialsOf({ user, password }: Config["discovery"]): Credentials | n
   if (user === "") return null;
   if (password !== "") return { kind: "password", name: user, password };
   const colon = user.indexOf(":");
-  if (colon < 0) throw new DiscoveryError("--discovery-user needs a password");
+  if (colon < 0) throw new DiscoveryError("--discovery-user requires a password");
   return { kind: "password", name: user.slice(0, colon), password: user.slice(colon + 1) };
 }

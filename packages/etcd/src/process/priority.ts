@@ -79,7 +79,7 @@ export function applyNiceness(
       return false;
     }
   };
-  if (attempt(ranking.rankThread, "the priority of the process stays as it is")) {
-    attempt(ranking.rankSession, "the priority of the process counts within its session only");
+  if (attempt(ranking.rankThread, "failed to set process priority")) {
+    attempt(ranking.rankSession, "process priority applies only within its session");
   }
 }

@@ -78,8 +78,8 @@ test("applyNiceness() ranks the member first unless somebody has ranked it", () 
 });
 
 test("applyNiceness() goes on where it is refused, tells what, and warns of what was asked for", () => {
-  const stays = "the priority of the process stays as it is";
-  const within = "the priority of the process counts within its session only";
+  const stays = "failed to set process priority";
+  const within = "process priority applies only within its session";
   const refused = ["thread"];
   assert.deepEqual(ranked(-10, { refused }), { applied: [], logged: [`info: ${stays}`] });
   assert.deepEqual(ranked(-20, { refused }), { applied: [], logged: [`warn: ${stays}`] });

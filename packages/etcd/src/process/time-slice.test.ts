@@ -47,5 +47,5 @@ test("slices stay without a raised priority, under a seccomp filter, and without
 
 test("a refusal of shorter slices is logged, and the member goes on", () => {
   const { logged } = watched(BUSY, { shorten: () => assert.fail("operation not permitted") });
-  assert.deepEqual(logged, ["the time slice of the process stays as it is"]);
+  assert.deepEqual(logged, ["failed to set the scheduler time slice"]);
 });

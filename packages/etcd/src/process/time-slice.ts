@@ -57,9 +57,9 @@ export function shortenSlicesWhenBusy(
       return;
     }
     try {
-      if (ports.shorten(SLICE_NS)) log.info("the machine is busy; running in shorter time slices");
+      if (ports.shorten(SLICE_NS)) log.info("the host is busy; using shorter time slices");
     } catch (error) {
-      log.info("the time slice of the process stays as it is", { error: String(error) });
+      log.info("failed to set the scheduler time slice", { error: String(error) });
     }
   };
   check({ ranNs: 0, waitedNs: 0 });

@@ -92,7 +92,7 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
     assert.deepEqual(await echoThrough(""), ["hello", ""]);
     const [reply, warnings] = await echoThrough("root");
     assert.equal(reply, "hello");
-    assert.match(warnings, /gRPC is forwarded without .*"common-name":"root"/);
+    assert.match(warnings, /forwarding gRPC without .*"common-name":"root"/);
     assert.deepEqual(shown, [true, false]);
   } finally {
     peer.close();

@@ -42,7 +42,7 @@ async function initialPeerUrls(config: ServerConfig, log: Logger): Promise<reado
     return urlsOf(await clusterByUrl(config, log));
   }
   if (discovery.endpoints.length > 0) {
-    throw new Error("a proxy finds members by --discovery or --discovery-srv");
+    throw new Error("a proxy supports only --discovery and --discovery-srv for discovery");
   }
   if (discovery.srvDomain === "") return [];
   const { peerUrlsByDns } = await import("../discovery/dns-members.ts");

@@ -13,7 +13,7 @@ const DEFAULT_TTL_SECONDS = 60;
 /** How long giving the lock back may take; after that its lease ends it. */
 const RELEASE_LIMIT_MS = 5000;
 const LOST_MEANWHILE =
-  "Error: the lock was lost while the command runs: others may hold it now (session expired)";
+  "Error: lost the lock while running the command; another client may hold it (session expired)";
 /** What a child that a signal ended counts as. */
 const SIGNALED_EXIT_CODE = 255;
 

@@ -39,9 +39,7 @@ export const backup: Run = async ({ options, session }) => {
     throw failure(terminal, error.message);
   }
   if (!hasV3Keys) {
-    terminal.writeError(
-      logLine(terminal, "left out keys of the v3 API: --with-v3 copies them too"),
-    );
+    terminal.writeError(logLine(terminal, "skipped v3 keys; use --with-v3 to include them"));
   }
   return ExitCode.Success;
 };

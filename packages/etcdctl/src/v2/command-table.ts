@@ -5,7 +5,11 @@ import type { OptionSpec } from "./options.ts";
 
 export const globalOptions: readonly OptionSpec[] = [
   { name: "debug", kind: "flag", help: "print requests as curl commands" },
-  { name: "no-sync", kind: "flag", help: "stay with the given endpoints" },
+  {
+    name: "no-sync",
+    kind: "flag",
+    help: "use only the given endpoints; do not sync the member list",
+  },
   {
     name: "output",
     aliases: ["o"],
@@ -17,70 +21,74 @@ export const globalOptions: readonly OptionSpec[] = [
     name: "discovery-srv",
     aliases: ["D"],
     kind: "text",
-    help: "domain whose SRV records name the cluster",
+    help: "domain to query for SRV records of the cluster",
   },
   {
     name: "insecure-discovery",
     kind: "flag",
     help: "accept endpoints without TLS from SRV records",
   },
-  { name: "endpoints", kind: "text", help: "client URLs of members, comma separated" },
-  { name: "endpoint", kind: "text", help: "older name of --endpoints" },
-  { name: "peers", aliases: ["C"], kind: "text", help: "older name of --endpoints" },
-  { name: "cert-file", kind: "text", help: "certificate of this client" },
-  { name: "key-file", kind: "text", help: "its key" },
+  { name: "endpoints", kind: "text", help: "comma-separated client URLs of members" },
+  { name: "endpoint", kind: "text", help: "legacy alias for --endpoints" },
+  { name: "peers", aliases: ["C"], kind: "text", help: "legacy alias for --endpoints" },
+  { name: "cert-file", kind: "text", help: "TLS client certificate file" },
+  { name: "key-file", kind: "text", help: "TLS client key file" },
   {
     name: "ca-file",
     kind: "text",
-    help: "authorities that members' certificates are checked with",
+    help: "CA bundle for verifying server certificates",
   },
   {
     name: "username",
     aliases: ["u"],
     kind: "text",
-    help: "name[:password]; asks for a missing password",
+    help: "name[:password]; prompts if the password is omitted",
   },
   {
     name: "timeout",
     kind: "duration",
     initial: "2s",
-    help: "longest wait for the head of an answer",
+    help: "timeout for receiving response headers",
   },
-  { name: "total-timeout", kind: "duration", initial: "5s", help: "longest time for the command" },
+  { name: "total-timeout", kind: "duration", initial: "5s", help: "timeout for the whole command" },
 ];
 
 const ttl: OptionSpec = {
   name: "ttl",
   kind: "number",
   initial: "0",
-  help: "seconds to live; 0: for ever",
+  help: "TTL in seconds; 0 means no expiry",
 };
 const sort: OptionSpec = { name: "sort", kind: "flag", help: "sort by key" };
 const quorum: OptionSpec = {
   name: "quorum",
   aliases: ["q"],
   kind: "flag",
-  help: "read what a majority has",
+  help: "use a quorum read",
 };
 /** Of releases before 2.0, where it meant what --quorum does. */
-const consistent: OptionSpec = { name: "consistent", kind: "flag", help: "older name of --quorum" };
+const consistent: OptionSpec = {
+  name: "consistent",
+  kind: "flag",
+  help: "legacy alias for --quorum",
+};
 const recursive: OptionSpec = {
   name: "recursive",
   aliases: ["r"],
   kind: "flag",
-  help: "everything below the key too",
+  help: "include all keys under the given key",
 };
 const afterIndex: OptionSpec = {
   name: "after-index",
   kind: "number",
   initial: "0",
-  help: "start behind this index",
+  help: "watch for changes after this index",
 };
 const forever: OptionSpec = {
   name: "forever",
   aliases: ["f"],
   kind: "flag",
-  help: "go on until interrupted",
+  help: "keep running until interrupted",
 };
 
 type Loaded<M> = { readonly [N in keyof M]: M[N] extends Run ? N : never }[keyof M];
@@ -95,13 +103,13 @@ const accounts = (name: Loaded<typeof import("./account-commands.ts")>) => async
   (await import("./account-commands.ts"))[name];
 
 const permissionOptions: readonly OptionSpec[] = [
-  { name: "path", kind: "text", help: "key, or the beginning of keys with a star behind it" },
+  { name: "path", kind: "text", help: "key, or key prefix followed by *" },
   { name: "read", kind: "flag", help: "read permission" },
   { name: "write", kind: "flag", help: "write permission" },
-  { name: "readwrite", aliases: ["rw"], kind: "flag", help: "both" },
+  { name: "readwrite", aliases: ["rw"], kind: "flag", help: "read and write permission" },
 ];
 const rolesOption: readonly OptionSpec[] = [
-  { name: "roles", kind: "texts", help: "a role; may be given several times" },
+  { name: "roles", kind: "texts", help: "role name; can be repeated" },
 ];
 
 export const commands: readonly V2Command[] = [
@@ -111,12 +119,12 @@ export const commands: readonly V2Command[] = [
     help: "set the value of a key",
     options: [
       ttl,
-      { name: "swap-with-value", kind: "text", help: "only if this is the value now" },
+      { name: "swap-with-value", kind: "text", help: "only if the current value matches" },
       {
         name: "swap-with-index",
         kind: "number",
         initial: "0",
-        help: "only if this is the index now",
+        help: "only if the current index matches",
       },
     ],
     load: keys("set"),
@@ -131,14 +139,17 @@ export const commands: readonly V2Command[] = [
   {
     name: "mk",
     usage: "key [value]",
-    help: "make a key that is not there",
-    options: [{ name: "in-order", kind: "flag", help: "make a child named by its index" }, ttl],
+    help: "create a key if it does not exist",
+    options: [
+      { name: "in-order", kind: "flag", help: "create an in-order key under the directory" },
+      ttl,
+    ],
     load: keys("mk"),
   },
   {
     name: "update",
     usage: "key [value]",
-    help: "change a key that is there",
+    help: "update an existing key",
     options: [ttl],
     load: keys("update"),
   },
@@ -147,10 +158,15 @@ export const commands: readonly V2Command[] = [
     usage: "key",
     help: "remove a key or a directory",
     options: [
-      { name: "dir", kind: "flag", help: "an empty directory too" },
+      { name: "dir", kind: "flag", help: "also remove an empty directory" },
       recursive,
-      { name: "with-value", kind: "text", help: "only if this is the value now" },
-      { name: "with-index", kind: "number", initial: "0", help: "only if this is the index now" },
+      { name: "with-value", kind: "text", help: "only if the current value matches" },
+      {
+        name: "with-index",
+        kind: "number",
+        initial: "0",
+        help: "only if the current index matches",
+      },
     ],
     load: keys("rm"),
   },
@@ -161,7 +177,7 @@ export const commands: readonly V2Command[] = [
     options: [
       sort,
       recursive,
-      { name: "p", kind: "flag", help: "put a slash behind directories" },
+      { name: "p", kind: "flag", help: "append a slash to directory names" },
       quorum,
     ],
     load: keys("ls"),
@@ -169,21 +185,21 @@ export const commands: readonly V2Command[] = [
   {
     name: "mkdir",
     usage: "key",
-    help: "make a directory that is not there",
+    help: "create a directory if it does not exist",
     options: [ttl],
     load: keys("mkdir"),
   },
   {
     name: "setdir",
     usage: "key",
-    help: "make a directory, or one of a key",
+    help: "create a directory, or replace a key with one",
     options: [ttl],
     load: keys("setdir"),
   },
   {
     name: "updatedir",
     usage: "key",
-    help: "change the time to live of a directory",
+    help: "update the TTL of a directory",
     options: [ttl],
     load: keys("updatedir"),
   },
@@ -216,33 +232,33 @@ export const commands: readonly V2Command[] = [
   },
   {
     name: "backup",
-    help: "copy a member's data for a cluster of its own",
+    help: "back up a member's data directory for use in a new cluster",
     options: [
       { name: "data-dir", kind: "text", help: "data directory of the member" },
-      { name: "wal-dir", kind: "text", help: "its log, where that is apart" },
-      { name: "backup-dir", kind: "text", help: "where the copy goes" },
-      { name: "backup-wal-dir", kind: "text", help: "where its log goes, if apart" },
-      { name: "with-v3", kind: "flag", help: "keys of the v3 API too" },
+      { name: "wal-dir", kind: "text", help: "WAL directory of the member, if separate" },
+      { name: "backup-dir", kind: "text", help: "data directory of the backup" },
+      { name: "backup-wal-dir", kind: "text", help: "WAL directory of the backup, if separate" },
+      { name: "with-v3", kind: "flag", help: "include v3 keys" },
     ],
     load: async () => (await import("./backup-command.ts")).backup,
   },
   {
     name: "import",
-    help: "copy the keys of an etcd 0.4 snapshot into the cluster",
+    help: "import the keys of an etcd 0.4 snapshot into the cluster",
     options: [
-      { name: "snap", kind: "text", help: "the snapshot's file" },
+      { name: "snap", kind: "text", help: "path to the snapshot file" },
       {
         name: "hidden",
         kind: "texts",
-        help: "a hidden key to copy too; may be given several times",
+        help: "hidden key to include; can be repeated",
       },
-      { name: "c", kind: "number", initial: "10", help: "how many clients copy at a time" },
+      { name: "c", kind: "number", initial: "10", help: "number of concurrent clients" },
     ],
     load: async () => (await import("./import-command.ts")).importSnapshot,
   },
   {
     name: "member",
-    help: "list, add, change and remove members",
+    help: "list, add, update and remove members",
     subcommands: [
       { name: "list", help: "list the members", load: members("list") },
       { name: "add", usage: "name peerURL", help: "add a member", load: members("add") },
@@ -250,14 +266,14 @@ export const commands: readonly V2Command[] = [
       {
         name: "update",
         usage: "id peerURLs",
-        help: "change its peer URLs",
+        help: "update the peer URLs of a member",
         load: members("update"),
       },
     ],
   },
   {
     name: "user",
-    help: "users of the v2 API",
+    help: "manage v2 users",
     subcommands: [
       { name: "add", usage: "name[:password]", help: "add a user", load: accounts("userAdd") },
       { name: "get", usage: "name", help: "print a user's roles", load: accounts("userGet") },
@@ -266,14 +282,14 @@ export const commands: readonly V2Command[] = [
       {
         name: "grant",
         usage: "name",
-        help: "give roles to a user",
+        help: "grant roles to a user",
         options: rolesOption,
         load: accounts("userGrant"),
       },
       {
         name: "revoke",
         usage: "name",
-        help: "take roles from a user",
+        help: "revoke roles from a user",
         options: rolesOption,
         load: accounts("userRevoke"),
       },
@@ -282,7 +298,7 @@ export const commands: readonly V2Command[] = [
   },
   {
     name: "role",
-    help: "roles of the v2 API",
+    help: "manage v2 roles",
     subcommands: [
       { name: "add", usage: "role", help: "add a role", load: accounts("roleAdd") },
       { name: "get", usage: "role", help: "print a role's permissions", load: accounts("roleGet") },
@@ -291,14 +307,14 @@ export const commands: readonly V2Command[] = [
       {
         name: "grant",
         usage: "role",
-        help: "give a permission to a role",
+        help: "grant a permission to a role",
         options: permissionOptions,
         load: accounts("roleGrant"),
       },
       {
         name: "revoke",
         usage: "role",
-        help: "take a permission from a role",
+        help: "revoke a permission from a role",
         options: permissionOptions,
         load: accounts("roleRevoke"),
       },
@@ -306,10 +322,10 @@ export const commands: readonly V2Command[] = [
   },
   {
     name: "auth",
-    help: "switch authentication of the v2 API",
+    help: "manage v2 authentication",
     subcommands: [
-      { name: "enable", help: "switch it on", load: accounts("authEnable") },
-      { name: "disable", help: "switch it off", load: accounts("authDisable") },
+      { name: "enable", help: "enable authentication", load: accounts("authEnable") },
+      { name: "disable", help: "disable authentication", load: accounts("authDisable") },
     ],
   },
 ];

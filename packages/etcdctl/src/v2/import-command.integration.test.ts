@@ -97,5 +97,5 @@ test("import says why a file cannot be used", async () => {
   assert.equal(exit, 1);
   assert.match(String(stdout), /^cannot recover the snapshot file: /);
   const [code, , stderr] = await run("--snap", "/none", "-c", "0");
-  assert.deepEqual([code, stderr], [1, "at least one client is needed, not 0\n"]);
+  assert.deepEqual([code, stderr], [1, "at least one client is required, got 0\n"]);
 });

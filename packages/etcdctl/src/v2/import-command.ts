@@ -17,7 +17,7 @@ export const importSnapshot: Run = async (call) => {
   const { terminal, client } = session;
   const path = options.text("snap");
   const clientsCount = options.number("c");
-  if (clientsCount < 1) throw plainFailure(`at least one client is needed, not ${clientsCount}`);
+  if (clientsCount < 1) throw plainFailure(`at least one client is required, got ${clientsCount}`);
   const snapshot = open(path, terminal);
   if (snapshot === null) return ExitCode.BadArguments;
   const hidden = options.texts("hidden");

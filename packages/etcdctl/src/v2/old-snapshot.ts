@@ -41,7 +41,7 @@ export class OldSnapshot {
   constructor(file: Uint8Array) {
     const tree = parseObject(treeOf(Buffer.from(file.buffer, file.byteOffset, file.length)));
     const root = tree["Root"];
-    if (!isNode(root) || !isDirectory(root)) throw new SnapshotError("it holds no tree of keys");
+    if (!isNode(root) || !isDirectory(root)) throw new SnapshotError("it contains no key tree");
     this.#root = root;
     const index = tree["CurrentIndex"];
     this.index = typeof index === "number" ? index : 0;
@@ -97,7 +97,7 @@ function treeOf(file: Buffer): string {
   if (crc32(content) !== Number.parseInt(checksum, 16)) throw new SnapshotError("bad checksum");
   const outer = parseObject(content.toString("utf8"));
   const state = outer["state"] ?? outer["State"];
-  if (typeof state !== "string") throw new SnapshotError("it holds no tree of keys");
+  if (typeof state !== "string") throw new SnapshotError("it contains no key tree");
   return Buffer.from(state, "base64").toString("utf8");
 }
 
@@ -108,7 +108,7 @@ function parseObject(text: string): { readonly [name: string]: unknown } {
   } catch (error) {
     throw new SnapshotError((error as Error).message);
   }
-  if (typeof value !== "object" || value === null) throw new SnapshotError("it is no snapshot");
+  if (typeof value !== "object" || value === null) throw new SnapshotError("it is not a snapshot");
   return value as { readonly [name: string]: unknown };
 }
 
@@ -136,6 +136,6 @@ function partsOf(path: string): readonly string[] {
 function expirationOf({ ExpireTime = NO_EXPIRATION }: StoredNode, path: string): number | null {
   if (ExpireTime === NO_EXPIRATION || ExpireTime === "") return null;
   const instant = Date.parse(ExpireTime);
-  if (Number.isNaN(instant)) throw new SnapshotError(`the time at which ${path} ends is none`);
+  if (Number.isNaN(instant)) throw new SnapshotError(`invalid expiration time for ${path}`);
   return instant;
 }

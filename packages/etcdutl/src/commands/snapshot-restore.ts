@@ -27,7 +27,7 @@ export async function run(call: CommandCall): Promise<number> {
     throw badArguments("--mark-compacted required if --revision-bump > 0");
   }
   if (bumpRevision > BigInt(Number.MAX_SAFE_INTEGER)) {
-    throw badArguments(`--bump-revision ${bumpRevision} is more than a revision can be`);
+    throw badArguments(`--bump-revision ${bumpRevision} exceeds the maximum revision`);
   }
   const progress = new Progress(terminal);
   const log = (message: string, fields: Parameters<typeof writeLog>[1]["fields"]): void => {

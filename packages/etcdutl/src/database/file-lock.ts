@@ -105,7 +105,8 @@ function heldLock(held: {
         writeLog(terminal, {
           level: "warn",
           caller: "database/file-lock.ts",
-          message: "restart a member that was started meanwhile: it uses the replaced database",
+          message:
+            "restart any member started during this operation: it uses the replaced database",
           fields: { path, error: error instanceof Error ? error.message : String(error) },
         });
       }

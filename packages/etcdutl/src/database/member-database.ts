@@ -171,10 +171,7 @@ async function openForeign(call: CommandCall, path: string, ports: Ports): Promi
       (name) => !(exportedBuckets as readonly string[]).includes(name),
     );
     if (unknown.length > 0) {
-      throw new CommandError(
-        ExitCode.Error,
-        `${path} has buckets that etcd does not know: ${unknown.join(", ")}`,
-      );
+      throw new CommandError(ExitCode.Error, `${path} has unknown buckets: ${unknown.join(", ")}`);
     }
     return await replaceWith(counted(edited, onProgress), { path, lock, fileSystem, timers });
   };

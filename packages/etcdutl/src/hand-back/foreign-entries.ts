@@ -36,11 +36,11 @@ export function applyForeign(task: {
   const commit = isAlone ? last : Math.max(hardState?.commit ?? 0, store.appliedIndex);
   if (last > commit) {
     throw new HandBackError(
-      `${release.text} cannot apply entry ${last} (${reason}), and the member's data do not say ` +
-        "whether it is committed; stop the whole cluster in good order and try again",
+      `${release.text} cannot apply entry ${last} (${reason}), and the local data does not show ` +
+        "whether it is committed; stop the whole cluster gracefully and try again",
     );
   }
-  log("applying entries that the release cannot apply", { last, reason: reason! });
+  log("applying entries that the target release does not support", { last, reason: reason! });
   for (const entry of entries.slice(0, position + 1)) applyEntry(store, entry);
 }
 

@@ -367,7 +367,7 @@ test("handBack() reads and writes logs in directories of their own", async () =>
   const member = await memberWith({ entries: [adds(OWN), put("a")], applied: 2 });
   const walDirectory = join(member.root, "log");
   fs.renameSync(join(member.dataDirectory, "member", "wal"), walDirectory);
-  await assert.rejects(handBackOf(member, null), /no log is in .*pass --wal-dir/);
+  await assert.rejects(handBackOf(member, null), /no WAL found in .*pass --wal-dir/);
   const outputWalDirectory = join(member.root, "output-log");
   await handBackOf(member, null, { walDirectory, outputWalDirectory });
   assert.equal(read(member.outputDirectory, outputWalDirectory).snapshot!.metadata!.index, 2);
@@ -421,7 +421,7 @@ test("handBack() refuses a running member, foreign data, and an output that is n
   const outputDirectory = `${member.outputDirectory}-2`;
   await assert.rejects(
     handBackOf({ ...back, outputDirectory }, null),
-    /holds the data of a Go member already/,
+    /is already a Go etcd data directory/,
   );
 });
 

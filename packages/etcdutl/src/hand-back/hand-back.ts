@@ -175,7 +175,7 @@ async function writeState(
     const release = options.release ?? Release.ofClusterVersion(store.members.clusterVersion);
     if (release === null) {
       throw new HandBackError(
-        `cluster version ${store.members.clusterVersion} is none that can be written for`,
+        `cluster version ${store.members.clusterVersion} is not a supported target`,
       );
     }
     log("handing back a data directory", {
@@ -211,7 +211,7 @@ async function writeState(
       const keyspace = release.servesV2 ? readKeyspaceImage(backend) : null;
       const keysCount = store.keyspace.usersNodesCount;
       if (keyspace === null && keysCount > 0) {
-        log("left out the keys of the v2 API, which this release does not serve", { keysCount });
+        log("skipped v2 keys, which the target release does not serve", { keysCount });
       }
       new SnapshotFiles({ fileSystem, directory: snapDirectory }).save({
         data: encodeSnapshotTree({ members: list, removedIds, clusterVersion }, keyspace),
@@ -254,7 +254,7 @@ async function checkExport(
     const checksums = await databaseChecksums(reader, ports.timers);
     const differing = await differingBuckets(written.view, checksums, ports.timers);
     if (differing.length === 0) return;
-    throw new HandBackError(`${written.path} does not hold what the store holds: ${differing}`);
+    throw new HandBackError(`${written.path} does not match the store: ${differing}`);
   } finally {
     file.close();
   }

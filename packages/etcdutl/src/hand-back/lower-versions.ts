@@ -17,7 +17,7 @@ export function lowerVersions(
   const version = members.clusterVersion;
   if (version !== null && release.isBelow(version)) {
     members.setClusterVersion(release.version);
-    log("lowering the cluster version: all members of the cluster must go back", {
+    log("lowering the cluster version: all members must be handed back", {
       from: version,
       to: release.version,
     });

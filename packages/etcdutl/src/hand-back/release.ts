@@ -87,7 +87,7 @@ export class Release {
   refusal(entry: raftpb.Entry): string | null {
     const { Data: data } = entry;
     if (data !== null && this.minor < 5 && data.length + RECORD_OVERHEAD_BYTES > OLD_RECORD_BYTES) {
-      return `its ${data.length} bytes are more than a log record may have`;
+      return `its ${data.length} bytes exceed the maximum WAL record size`;
     }
     if (entry.Type === raftpb.EntryType.EntryConfChange) return null;
     if (entry.Type !== raftpb.EntryType.EntryNormal) return `it has type ${entry.Type}`;

@@ -45,14 +45,14 @@ export function lockSource(options: {
   const store = join(snapDirectory, LMDB_FILE);
   if (fileSystem.status(store) === null) {
     if (fileSystem.status(join(snapDirectory, BBOLT_FILE)) !== null) {
-      throw new HandBackError(`${dataDirectory} holds the data of a Go member already`);
+      throw new HandBackError(`${dataDirectory} is already a Go etcd data directory`);
     }
     throw new HandBackError(`stat ${store}: no such file or directory`);
   }
   const walDirectory = options.walDirectory ?? join(dataDirectory, "member", "wal");
   if (!Wal.exists({ fileSystem, directory: walDirectory })) {
     throw new HandBackError(
-      `no log is in ${walDirectory} (if it has a separate directory, pass --wal-dir)`,
+      `no WAL found in ${walDirectory} (if it has a separate directory, pass --wal-dir)`,
     );
   }
   const lock = takeLock(fileSystem, join(dataDirectory, "member", LOCK_FILE));
@@ -99,7 +99,7 @@ function readTail(
   if (start === undefined || (newest !== undefined && newest.index > appliedIndex)) {
     throw new HandBackError(
       `the store ends at index ${appliedIndex}, before the snapshot at ${newest?.index}; ` +
-        "start the member once, so that it ends its installation",
+        "start the member once to finish installing the snapshot",
     );
   }
   const { entries, hardState } = log.readFrom({ index: start.index, term: start.term });

@@ -8,44 +8,48 @@ export const statusFlags: readonly FlagSpec[] = [
 ];
 
 export const restoreFlags: readonly FlagSpec[] = [
-  text("data-dir", "the directory to make; by default <name>.etcd"),
-  text("wal-dir", "a separate directory for the log; it must be absent or empty"),
+  text("data-dir", "output data directory (default: <name>.etcd)"),
+  text("wal-dir", "separate WAL directory; must be empty or not exist"),
   text("name", "name of the member", "default"),
   text(
     "initial-cluster",
-    "all members of the new cluster, name=url,name=url",
+    "initial members of the new cluster, as name=url,name=url",
     "default=http://localhost:2380",
   ),
-  text("initial-cluster-token", "token of the new cluster; its ids depend on it", "etcd-cluster"),
+  text(
+    "initial-cluster-token",
+    "token from which the new cluster ID and member IDs are derived",
+    "etcd-cluster",
+  ),
   {
     name: "initial-advertise-peer-urls",
     type: "list",
     defaultValue: ["http://localhost:2380"],
-    usage: "peer URLs of this member, as --initial-cluster has them",
+    usage: "peer URLs of this member, as listed in --initial-cluster",
   },
   {
     name: "skip-hash-check",
     type: "bool",
     defaultValue: false,
-    usage: "take a file without its checksum, such as a copy of a data directory's",
+    usage: "accept a file without a checksum (required if copied from a data directory)",
   },
   {
     name: "bump-revision",
     type: "uint",
     defaultValue: 0n,
-    usage: "raise the latest revision by this much, so that no watcher sees one twice",
+    usage: "increase the latest revision by this amount, so that revisions are not reused",
   },
   {
     name: "mark-compacted",
     type: "bool",
     defaultValue: false,
-    usage: "count all before the raised revision as compacted; goes with --bump-revision",
+    usage: "mark revisions before the bumped one as compacted; use with --bump-revision",
   },
   {
     name: "initial-memory-map-size",
     type: "uint",
     defaultValue: TEN_GIBIBYTES,
-    usage: "accepted for etcdutl's sake; nothing is mapped here",
+    usage: "accepted for compatibility; has no effect",
   },
-  text("target-version", "write for Go etcd of this older release, X.Y"),
+  text("target-version", "restore for this older version of Go etcd, X.Y"),
 ];

@@ -401,13 +401,13 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
       this.writer.inFlightBytes > 0 &&
       nowMs - this.writer.progressMs >= limits.outputStallTimeoutMs
     ) {
-      this.limit("output_stall", "output not accepted");
+      this.limit("output_stall", "output stalled");
       return;
     }
     const due = this.#keepAlive.check(nowMs, this.#role.mayKeepAlive);
     if (due === "give up") {
       this.#host.limitReached("keepalive_timeout");
-      this.end(ErrorCode.NO_ERROR, "keepalive ping not answered", false);
+      this.end(ErrorCode.NO_ERROR, "keepalive ping timed out", false);
       return;
     }
     if (due === "ping") this.writer.ping(0, KEEPALIVE_PING);
@@ -437,7 +437,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
       if (this.isLeaving && stream.stallRule === "always") {
         // No handler has seen the request, so the client can safely retry it elsewhere.
         this.resetStream(stream, ErrorCode.REFUSED_STREAM);
-        stream.onAborted(ErrorCode.REFUSED_STREAM, "the server is about to end");
+        stream.onAborted(ErrorCode.REFUSED_STREAM, "the server is shutting down");
       } else stream.giveUp("time");
     }
   }
@@ -453,7 +453,7 @@ export class Http2Connection implements StreamHost, FrameHost, WindowUpdateSink,
       ) {
         this.#host.limitReached("output_stall");
         this.resetStream(stream, ErrorCode.CANCEL);
-        stream.onAborted(ErrorCode.CANCEL, "answer not accepted");
+        stream.onAborted(ErrorCode.CANCEL, "response stalled");
       }
     }
   }

@@ -174,7 +174,7 @@ export class FrameRules implements FrameSink {
         this.#settingsFrame(flags, streamId, buffer, start, end);
         break;
       case FRAME_PUSH_PROMISE:
-        this.#host.fail(ErrorCode.PROTOCOL_ERROR, "PUSH_PROMISE, which we do not accept");
+        this.#host.fail(ErrorCode.PROTOCOL_ERROR, "unexpected PUSH_PROMISE");
         break;
       case FRAME_PING:
         this.#pingFrame(flags, streamId, buffer, start, end);
@@ -209,7 +209,7 @@ export class FrameRules implements FrameSink {
       end -= padding;
     }
     if (!this.#credit.receiveOnConnection(frameBytes)) {
-      this.#host.fail(ErrorCode.FLOW_CONTROL_ERROR, "DATA beyond the connection's window");
+      this.#host.fail(ErrorCode.FLOW_CONTROL_ERROR, "DATA exceeds the connection window");
       return;
     }
     const endStream = (flags & FLAG_END_STREAM) !== 0;
@@ -234,7 +234,7 @@ export class FrameRules implements FrameSink {
         this.#host.streamError(
           stream,
           ErrorCode.FLOW_CONTROL_ERROR,
-          "DATA beyond the stream's window",
+          "DATA exceeds the stream window",
         );
         return;
       }

@@ -103,7 +103,7 @@ export class HeaderBlockWriter {
     let offset = this.#length;
     for (let i = 0; i < text.length; i++) {
       const code = text.charCodeAt(i);
-      assert(code < 0x100, "header text has a char above U+00FF");
+      assert(code < 0x100, "header contains a character above U+00FF");
       bytes[offset++] = code;
     }
     this.#length = offset;

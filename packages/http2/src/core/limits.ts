@@ -281,7 +281,7 @@ export function completeLimits(changes: Partial<Http2Limits>): Http2Limits {
   for (const [name, value] of Object.entries(limits)) {
     assert(
       typeof value === "boolean" || (value >= 0 && !Number.isNaN(value)),
-      `http2 limit ${name} = ${value} is not a bound`,
+      `http2 limit ${name} = ${value} is invalid`,
     );
   }
   assert(

@@ -55,5 +55,5 @@ test("MemoryAccount gives everything back at the end, and leaves the other conne
   assert.equal(budget.usedBytes, 7);
   account.returnOutput();
   assert.equal(budget.usedBytes, 7, "output that is written after the end");
-  assert.throws(() => account.close(8), /given back twice/);
+  assert.throws(() => account.close(8), /released twice/);
 });

@@ -116,6 +116,6 @@ export class MemoryAccount {
     this.#inputBytes = 0;
     this.#headBytes = 0;
     this.#outputBytes = 0;
-    assert(this.#budget.usedBytes >= 0, "memory of connections given back twice");
+    assert(this.#budget.usedBytes >= 0, "connection memory released twice");
   }
 }

@@ -157,7 +157,7 @@ export class ReceiveWindow {
   charge(stream: Http2Stream, bytes: number): void {
     stream.inboundBytes += bytes;
     this.#inboundBytes += bytes;
-    assert(stream.inboundBytes >= 0, "stream gave memory back twice");
+    assert(stream.inboundBytes >= 0, "stream memory released twice");
     if (stream.inboundBytes > 0) this.#holders.add(stream);
     else {
       this.#holders.delete(stream);

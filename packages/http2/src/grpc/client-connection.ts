@@ -94,7 +94,7 @@ export class ClientConnection implements ConnectionRole, CallClient {
     if (badField !== undefined) {
       call.abort(
         GrpcStatus.Internal,
-        `metadata ${quoted(badField[0])} is reserved or holds bytes that a header may not`,
+        `metadata ${quoted(badField[0])} is reserved or contains invalid header characters`,
       );
     } else if (!this.isUsable) {
       call.failUnsent(this.http.isEnded ? this.lostText : "the connection is draining");
@@ -106,7 +106,7 @@ export class ClientConnection implements ConnectionRole, CallClient {
     } else if (this.#waiting.size < this.http.limits.maxWaitingCalls) {
       this.#waiting.add(call);
     } else {
-      call.failUnsent("too many calls wait for the server's limit of concurrent streams");
+      call.failUnsent("too many calls are waiting for the server's concurrent stream limit");
     }
     return call;
   }

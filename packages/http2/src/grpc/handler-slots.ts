@@ -64,7 +64,7 @@ export class HandlerSlots {
       http.countLimit("handlers_waiting");
       http.counters.streamsRefused++;
       http.resetStream(call, ErrorCode.REFUSED_STREAM);
-      call.onAborted(ErrorCode.REFUSED_STREAM, "too many requests wait for a handler");
+      call.onAborted(ErrorCode.REFUSED_STREAM, "too many requests are waiting for a handler");
       this.#glitch();
       return;
     }

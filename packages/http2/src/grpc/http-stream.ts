@@ -313,7 +313,7 @@ export class HttpStream extends Http2Stream implements HttpCall {
   reset(): void {
     if (this.isGone) return;
     this.#http.resetStream(this, ErrorCode.INTERNAL_ERROR);
-    this.onAborted(ErrorCode.INTERNAL_ERROR, "cut by the handler");
+    this.onAborted(ErrorCode.INTERNAL_ERROR, "aborted by the handler");
   }
 
   override onAborted(_code: number, reason: string | null): void {

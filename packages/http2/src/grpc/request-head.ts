@@ -73,7 +73,7 @@ export function parseRequestHead(list: HeaderList, routes: GrpcRoutes): RequestH
     if (!field.isWellFormed) return malformed(head, `malformed field ${quoted(field.name)}`);
     const nameId = field.nameId;
     if (field.isPseudo) {
-      if (head.fields.length > 0) return malformed(head, "pseudo-header after an ordinary field");
+      if (head.fields.length > 0) return malformed(head, "pseudo-header after a regular header");
       const bit = 1 << nameId;
       if (pseudoSeen & bit) return malformed(head, `${field.name} twice`);
       pseudoSeen |= bit;

@@ -241,7 +241,8 @@ export class ServerConnection implements ConnectionRole, CallServer {
       }
     }
     const passed = this.#patience.onReset(stream, nowMs);
-    if (passed === "premature_resets") this.http.limit(passed, "most streams are reset at once");
+    if (passed === "premature_resets")
+      this.http.limit(passed, "too many streams reset prematurely");
     else if (passed === "resets") this.http.limit(passed, "streams reset");
   }
 

@@ -30,7 +30,7 @@ export const queueSchema: Schema = {
   options: {
     maxAttempts: aliased(
       {
-        expected: "an integer from 1 up",
+        expected: "a positive integer",
         accepts: (value) => value === Infinity || must.positiveCount.accepts(value),
       },
       ...["attempts", "retries", "maxRetries"],

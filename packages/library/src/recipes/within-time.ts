@@ -21,7 +21,7 @@ export async function withinTime<Result>(
     if (!limit.signal.aborted || signal?.aborted) throw error;
     // If no server was reachable, the canceled call says why.
     const cause = error instanceof ClientError ? error.cause : undefined;
-    throw deadlineError({ isSent: true, reason: `waited for ${timeoutMs} ms`, cause });
+    throw deadlineError({ isSent: true, reason: `timed out after ${timeoutMs} ms`, cause });
   } finally {
     timer.cancel();
     joined.part();

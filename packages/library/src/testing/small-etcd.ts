@@ -98,7 +98,7 @@ export class SmallEtcd {
     return new Promise((resolve) => {
       const end = (status: number, message: string): void =>
         resolve(new CallFailure({ status, message, isSent: true }));
-      if (timeoutMs !== null) this.time.after(timeoutMs, () => end(4, "no answer in time"));
+      if (timeoutMs !== null) this.time.after(timeoutMs, () => end(4, "request timed out"));
       signal?.addEventListener("abort", () => end(1, "canceled"), { once: true });
     });
   }

@@ -49,7 +49,7 @@ export class AbsentVoter {
   /** Makes this member campaign and lead without the vote of `id`. */
   goOnWithout(id: bigint): void {
     const { leadership, logger, loop, node } = this.#options;
-    logger.warn("removing a voter that has never started, without its vote", {
+    logger.warn("removing a voter that never started, without waiting for its vote", {
       "removed-remote-peer-id": memberIdText(id),
     });
     loop.run(() => {

@@ -54,7 +54,7 @@ export class ClusterVersion {
   admitsStart(): boolean {
     const { clusterVersion, refusedVersion } = this.#options.members;
     if (refusedVersion !== null) {
-      this.#options.logger.warn("left out a stored cluster version that no cluster decides", {
+      this.#options.logger.warn("ignored an invalid stored cluster version", {
         "cluster-version": refusedVersion,
         instead: clusterVersion ?? "not decided",
       });

@@ -84,7 +84,7 @@ export class KeyspaceAdmission {
       const versions = await requests.versions(member.peerUrls, { timeoutMs: QUERY_TIMEOUT_MS });
       appliesV2 = applyV2(versions);
       if (!appliesV2) {
-        logger.warn("refused a request of the v2 API: a member cannot apply it", {
+        logger.warn("rejected a v2 request that not all members can apply", {
           "remote-member-id": memberIdText(member.id),
           "remote-member-server-version": versions.server,
         });

@@ -128,17 +128,17 @@ export const MAX_HOLD_MS = 10;
 
 assert(
   FORWARDED_WAIT_MS <= REQUEST_TIMEOUT_BASE_MS,
-  "forwarded proposals are given up before the requests behind them time out",
+  "forwarded proposals must expire before their requests time out",
 );
 assert(
   MAX_INFLIGHT_BYTES < DEFAULT_TRANSPORT_LIMITS.streamQueueBytes,
-  "the transport holds what a follower may be sent, and need not drop any of it",
+  "the transport queue must hold all in-flight bytes for a follower",
 );
 assert(
   MAX_INFLIGHT_BYTES < MAX_UNCOMMITTED_BYTES,
-  "a slow follower stops getting entries before proposals are dropped",
+  "the in-flight limit must be below the uncommitted limit",
 );
 assert(
   BUDGET_MS + SYNC_INLINE_LIMIT_MS < MAX_HOLD_MS,
-  "a slice and a sync fit into one turn of the event loop",
+  "a time slice and a sync must fit in one event-loop iteration",
 );

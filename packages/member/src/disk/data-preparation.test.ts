@@ -490,7 +490,7 @@ test("prepareData() refuses a database without its log, and one whose member run
   await assert.rejects(prepareData(settings, places, environment), { code: "locked" });
   wal.close();
   fs.renameSync(walDirectory, `${walDirectory}-elsewhere`);
-  await assert.rejects(prepareData(settings, places, environment), /its log is not in .*wal/);
+  await assert.rejects(prepareData(settings, places, environment), /no WAL found in .*wal/);
   const elsewhere = { ...places, walDir: `${walDirectory}-elsewhere` };
   assert.deepEqual((await prepareData(settings, elsewhere, environment)).takenOver, {
     appliedIndex: 2,
@@ -505,7 +505,7 @@ test("prepareData() refuses a database with one log beside it and another in --w
   const before = listing(places.dataDir);
   await assert.rejects(
     prepareData(settings, { ...places, walDir }, environment),
-    /snap.db: there is a log in .*member.wal and another in .*wal-old/,
+    /snap.db: found a WAL in both .*member.wal and .*wal-old/,
   );
   assert.deepEqual(listing(places.dataDir), before);
   await prepareData(settings, { ...places, walDir: beside }, environment);
@@ -533,7 +533,7 @@ test("prepareData() refuses a store without its log, and writes none", async () 
   const walDirectory = join(places.dataDir, "member", "wal");
   fs.renameSync(walDirectory, `${walDirectory}-elsewhere`);
   const before = listing(places.dataDir);
-  const refused = /kvorum.mdb: its log is not in .*wal; .*--wal-dir.*--force-new-cluster/;
+  const refused = /kvorum.mdb: no WAL found in .*wal; .*--wal-dir.*--force-new-cluster/;
   await assert.rejects(prepareData(settings, places, environment), refused);
   assert.deepEqual(listing(places.dataDir), before);
   await prepareData(settings, { ...places, walDir: `${walDirectory}-elsewhere` }, environment);

@@ -50,7 +50,7 @@ export async function prepareData(
       fileSystem,
       directory: directory.snapDirectory,
       onBroken: ({ path, reason }) =>
-        logger.warn("renamed a broken snapshot file", { path, reason }),
+        logger.warn("renamed a corrupt snapshot file", { path, reason }),
     });
     const task = { directory, snapshotFiles, settings, world };
     if (directory.stores === "bbolt" || directory.stores === "both") {
@@ -69,10 +69,10 @@ export async function prepareData(
 
 function missingLog({ snapDirectory, walDirectory }: DataDirectory): StorageError {
   return new StorageError("unusable", {
-    action: "start on the store",
+    action: "start from the store",
     path: join(snapDirectory, LMDB_FILE),
     cause: new Error(
-      `its log is not in ${walDirectory}; has it a directory of its own (--wal-dir)? ` +
+      `no WAL found in ${walDirectory}; does it have a separate directory (--wal-dir)? ` +
         LOST_LOG_ADVICE,
     ),
   });

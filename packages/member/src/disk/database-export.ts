@@ -155,7 +155,7 @@ type Description = Pick<ExportedDatabase, "index" | "term" | "confState" | "memb
 export function describe(view: BackendView): Description {
   const term = view.get("meta", metaKeys.term)?.slice();
   const confState = view.get("meta", metaKeys.confState);
-  assert(confState !== undefined, "the database holds no configuration");
+  assert(confState !== undefined, "the database contains no cluster configuration");
   const { voters, learners } = decodeConfState(confState);
   return {
     index: view.appliedIndex,

@@ -33,7 +33,7 @@ export function readDatabaseFacts(fileSystem: FileSystem, path: string): Databas
     const text = (key: string): string => bytesToUtf8(values.get(key) ?? new Uint8Array(0));
     const index = values.get("meta/consistent_index");
     if (index !== undefined && index.length !== 8) {
-      throw new CorruptionError("meta/consistent_index is no 64-bit counter", {
+      throw new CorruptionError("meta/consistent_index is not a 64-bit counter", {
         file: path,
         offset: -1,
       });

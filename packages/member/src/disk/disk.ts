@@ -83,7 +83,7 @@ export function openDisk(
       fileSystem,
       directory: directory.snapDirectory,
       onBroken: ({ path, reason }) =>
-        logger.warn("renamed a broken snapshot file", { path, reason }),
+        logger.warn("renamed a corrupt snapshot file", { path, reason }),
     });
     snapshotFiles.removeTemporaryFiles();
     const opened = directory.hasWal
@@ -198,7 +198,7 @@ function createLog(options: {
   bootstrap: Bootstrap | null;
 }): OpenedLog {
   const { directory, fileSystem, bootstrap } = options;
-  assert(bootstrap !== null, "a member without a log neither bootstraps nor joins");
+  assert(bootstrap !== null, "a member without a WAL must bootstrap or join a cluster");
   const { memberId, clusterId } = bootstrap;
   const wal = Wal.create({
     directory: directory.walDirectory,
@@ -271,8 +271,8 @@ function bootstrapAgain(
   if (bootstrap.memberId === memberId) return initialPeersOf(bootstrap);
   throw new StorageError("unusable", {
     action:
-      `found member ${memberIdText(bootstrap.memberId)}, as the flags name it, on an empty log ` +
-      `that was made for member ${memberIdText(memberId)}:`,
+      `bootstrap member ${memberIdText(bootstrap.memberId)}, per the flags, on an empty WAL ` +
+      `that was created for member ${memberIdText(memberId)}:`,
     path: directory.walDirectory,
   });
 }

@@ -51,7 +51,7 @@ export async function takeOverGoMember(
   if (!directory.hasWal) {
     throw refusal(
       database,
-      `its log is not in ${walDirectory}; if it has a separate directory, pass --wal-dir`,
+      `no WAL found in ${walDirectory}; if it has a separate directory, pass --wal-dir`,
     );
   }
   // Go etcd uses the same log lock, so this fails if it is still running.
@@ -124,8 +124,8 @@ function refuseSecondLog(
   if (committedIndexOf(fileSystem, beside) < database.consistentIndex) return;
   throw refusal(
     database.path,
-    `there is a log in ${beside} and another in ${walDirectory}; only one belongs to it. After a ` +
-      "restore that is the first: start without --wal-dir, or move it to the place of the second. " +
+    `found a WAL in both ${beside} and ${walDirectory}. After a restore, ` +
+      "the first is current: start without --wal-dir, or replace the second with it. " +
       "If the first is an old copy, move it away",
   );
 }

@@ -51,7 +51,7 @@ export function bridgeLostTail<Opened extends LogState>(
   if (index <= lastIndex) return opened;
   if (lastIndex === 0 && opened.hardState === null && !isForced) {
     throw new CorruptionError(
-      `the database holds index ${index}, but its log is empty; has it another directory ` +
+      `the database holds index ${index}, but its log is empty; does it have a separate directory ` +
         `(--wal-dir)? ${LOST_LOG_ADVICE}`,
       { file, offset: -1 },
     );
@@ -60,8 +60,8 @@ export function bridgeLostTail<Opened extends LogState>(
   const isAlone = stored !== null && stored.voters.length === 1 && stored.voters[0] === memberId;
   if (stored === null || !(isAlone || isForced)) {
     throw new CorruptionError(
-      `the database holds index ${index}, but the log ends at ${lastIndex}: the disk has lost what ` +
-        "it had called durable. Remove this member from the cluster and add it again with an empty " +
+      `the database holds index ${index}, but the log ends at ${lastIndex}: the disk has lost ` +
+        "synced writes. Remove this member from the cluster and add it again with an empty " +
         "data directory; if no other member is left, start it with --force-new-cluster",
       { file, offset: -1 },
     );
@@ -82,7 +82,7 @@ export function bridgeLostTail<Opened extends LogState>(
   snapshotFiles.save({ data, metadata: { index, term, confState } });
   wal.saveSnapshot({ index, term, confState }, hardState);
   wal.sync();
-  logger.warn("the disk has lost the end of the log; going on from the database", {
+  logger.warn("the disk has lost the end of the log; recovering from the database", {
     "log-index": lastIndex,
     "database-index": index,
   });

@@ -43,7 +43,7 @@ export async function installReceived(
   snapshotFiles.removeDatabasesBelow(Number.POSITIVE_INFINITY);
   if (path === null) return null;
   const { index } = start.marker;
-  logger.info("installed the database of a snapshot that a crash left behind", {
+  logger.info("completed a snapshot installation that a crash interrupted", {
     path,
     "snapshot-index": index,
   });

@@ -193,7 +193,7 @@ export class Leadership implements Leading {
     // Try the candidates round-robin, because the best one's disk may also be stalled.
     const target = others[this.#handoversCount++ % others.length];
     if (target === undefined) return;
-    logger.warn("handing over the leadership: the disk is behind those of the others", {
+    logger.warn("transferring leadership: the local disk is behind the followers' disks", {
       "stored-index": stored,
       "committed-index": committed,
     });

@@ -264,7 +264,7 @@ export class EffectLoop {
    * owns it.
    */
   takeSnapshot(message: raftpb.Message, arrived: ArrivedStore): boolean {
-    assert(!this.isReplacingStore, "a second snapshot while the store is being replaced");
+    assert(!this.isReplacingStore, "received a second snapshot while the store is being replaced");
     this.#arrived = arrived;
     this.run(() => this.#node.step(message));
     const isTaken = this.#arrived === null;
@@ -373,7 +373,7 @@ export class EffectLoop {
     assert(metadata?.confState != null, "a snapshot without its metadata reached the log");
     const { index, term, confState } = metadata;
     const arrived = this.#arrived;
-    assert(arrived?.index === index, "raft takes a snapshot whose database is not there");
+    assert(arrived?.index === index, "raft accepted a snapshot whose database is missing");
     this.#arrived = null;
     this.#heldAppends = [];
     this.#replacement.save(snapshot);

@@ -41,7 +41,7 @@ export class StoreBacklog {
     this.#isOver = pendingBytes > limits.pendingBackendBytes;
     if (!this.#isOver) return messages;
     if (!wasOver) {
-      logger.warn("taking no entries of other members until the store has written its batches", {
+      logger.warn("dropping entries from peers until pending backend batches are flushed", {
         "pending-bytes": pendingBytes,
       });
     }

@@ -25,7 +25,7 @@ export function openCommitThread(): CommitThread {
       else reject(Object.assign(new Error(failure.reason), { code: failure.code }));
     });
     worker.on("error", reject);
-    worker.on("exit", () => reject(new Error("the thread that writes a batch has ended")));
+    worker.on("exit", () => reject(new Error("the commit thread exited")));
   });
   // Avoid an unhandled rejection; the caller of `commit` receives the error.
   outcome.catch(() => {});

@@ -62,15 +62,15 @@ export class IncomingSnapshots {
   open(message: raftpb.Message, format: string | null): SnapshotSink {
     const metadata = message.snapshot?.metadata;
     if (metadata == null || metadata.index === 0 || metadata.confState === null) {
-      throw new SnapshotRefused("the message carries no snapshot");
+      throw new SnapshotRefused("the message contains no snapshot");
     }
     if (this.#hasStopped) throw new SnapshotRefused("server stopped");
     const { disk, engine, loop } = this.#options;
     if (this.#arriving !== null || loop.isReplacingStore) {
-      throw new SnapshotRefused("another snapshot is arriving");
+      throw new SnapshotRefused("another snapshot is being received");
     }
     if (format !== null && format !== engine.copies?.format) {
-      throw new SnapshotRefused(`a database in the format ${format} cannot be taken`);
+      throw new SnapshotRefused(`unsupported database format ${format}`);
     }
     const { index } = metadata;
     const arriving: Arriving = {
@@ -180,7 +180,7 @@ export class IncomingSnapshots {
       if (this.#hasStopped) throw new SnapshotRefused("server stopped");
       if (built.appliedIndex > index) {
         throw new SnapshotRefused(
-          `the database is at index ${built.appliedIndex}, its message at ${index}`,
+          `the database is at index ${built.appliedIndex}, but its message is at ${index}`,
         );
       }
       isTaken = loop.takeSnapshot(message, { index, built, isCopy, tree });

@@ -33,7 +33,8 @@ export function normalizeTlsCredentials(options: {
 }): TlsCredentials {
   // The options may be getters that read files, so each is read once.
   const [ca, cert, key] = [options.ca ?? null, options.cert ?? null, options.key ?? null];
-  if ((cert === null) !== (key === null)) throw new TypeError("tls.cert and tls.key go together");
+  if ((cert === null) !== (key === null))
+    throw new TypeError("tls.cert and tls.key must be set together");
   try {
     return {
       ...(ca === null ? {} : { ca: caBundle(ca) }),

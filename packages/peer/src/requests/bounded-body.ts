@@ -39,5 +39,5 @@ export function readBoundedBody(stream: Readable, maxBytes: number, receiver: Bo
     receiver.broken(error);
   };
   stream.on("error", broken);
-  stream.on("close", () => broken(new Error("the body broke off")));
+  stream.on("close", () => broken(new Error("the body was truncated")));
 }

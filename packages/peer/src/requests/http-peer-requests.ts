@@ -180,7 +180,7 @@ export class HttpPeerRequests implements PeerRequests {
     if (this.#isClosed) throw new PeerRequestError(`${what}: the connections were closed`);
     const end = new AbortController();
     this.#open.add(end);
-    const timer = this.#options.timers.after(timeoutMs, () => end.abort("no answer in time"));
+    const timer = this.#options.timers.after(timeoutMs, () => end.abort("request timed out"));
     let failure = new PeerRequestError(`${what}: the member has no URL`);
     try {
       for (const url of urls) {
@@ -233,9 +233,9 @@ function readResponse<T>(
     value = read(response);
   } catch (error) {
     if (!(error instanceof DecodeError)) throw error;
-    throw new PeerRequestError(`${what}: unreadable answer: ${error.message}`, status);
+    throw new PeerRequestError(`${what}: invalid response: ${error.message}`, status);
   }
-  if (value === null) throw new PeerRequestError(`${what}: unreadable answer`, status);
+  if (value === null) throw new PeerRequestError(`${what}: invalid response`, status);
   return value;
 }
 

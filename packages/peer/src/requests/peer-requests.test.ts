@@ -417,7 +417,7 @@ test("a silent member is given up at the timeout, which covers all URLs", async 
   const requested = requests.versions([silent.url, silent.url], LIMITS);
   await arrival;
   timers.advance(LIMITS.timeoutMs);
-  await assert.rejects(requested, /GET .*\/version: no answer in time/);
+  await assert.rejects(requested, /GET .*\/version: request timed out/);
   assert.equal(count, 1);
   assert.equal(timers.waitingCount, 0);
 });

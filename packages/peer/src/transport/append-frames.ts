@@ -185,7 +185,7 @@ export class AppendDecoder implements FrameDecoder {
         this.#await("commitAlone", NUMBER_BYTES);
         break;
       default:
-        throw new FrameError(`type byte ${type} in a msgapp stream`);
+        throw new FrameError(`unknown type byte ${type} in a msgapp stream`);
     }
   }
 
@@ -195,7 +195,9 @@ export class AppendDecoder implements FrameDecoder {
 
   #checkSize(bytes: number): void {
     if (bytes > this.#maxBytes) {
-      throw new FrameError(`append of at least ${bytes} bytes, over ${this.#maxBytes}`);
+      throw new FrameError(
+        `append of at least ${bytes} bytes exceeds the limit of ${this.#maxBytes}`,
+      );
     }
   }
 

@@ -101,6 +101,6 @@ export class FrameCursor {
 export function uint64Of(bytes: Uint8Array): number {
   const high = bytes[0]! * 0x100_0000 + ((bytes[1]! << 16) | (bytes[2]! << 8) | bytes[3]!);
   const low = bytes[4]! * 0x100_0000 + ((bytes[5]! << 16) | (bytes[6]! << 8) | bytes[7]!);
-  if (high >= 0x20_0000) throw new FrameError("number beyond 2^53 in a frame");
+  if (high >= 0x20_0000) throw new FrameError("number exceeds 2^53 in a frame");
   return high * TWO_32 + low;
 }

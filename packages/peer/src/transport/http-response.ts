@@ -124,7 +124,7 @@ export class ResponseReader {
         : Buffer.concat([partial, chunk]);
     const end = bytes.indexOf("\r\n\r\n", 0, "latin1");
     if (end < 0 ? bytes.length > this.#maxHeadBytes : end > this.#maxHeadBytes) {
-      throw new ResponseError(`head of over ${this.#maxHeadBytes} bytes`);
+      throw new ResponseError(`headers exceed ${this.#maxHeadBytes} bytes`);
     }
     if (end < 0) {
       this.#partialHead = Buffer.from(bytes);
@@ -139,19 +139,19 @@ export class ResponseReader {
   #parseHead(text: string): void {
     const lines = text.split("\r\n");
     const statusLine = /^HTTP\/1\.([01]) ([1-9][0-9]{2})(?: |$)/.exec(lines[0]!);
-    if (statusLine === null) throw new ResponseError("not an HTTP/1.1 answer");
+    if (statusLine === null) throw new ResponseError("not an HTTP/1.1 response");
     const isHttp11 = statusLine[1] === "1";
     const status = Number(statusLine[2]);
     const headers = new Map<string, string>();
     for (let i = 1; i < lines.length; i++) {
       const line = lines[i]!;
       const colon = line.indexOf(":");
-      if (colon <= 0) throw new ResponseError("a header line without a name");
+      if (colon <= 0) throw new ResponseError("missing header name");
       const name = line.slice(0, colon).toLowerCase();
       if (!headers.has(name)) headers.set(name, line.slice(colon + 1).trim());
     }
     if (status < 200) {
-      if (status === 101) throw new ResponseError("a switch of protocols that was not asked for");
+      if (status === 101) throw new ResponseError("unexpected protocol switch");
       return;
     }
     const connection = (headers.get("connection") ?? "").toLowerCase();
@@ -162,7 +162,7 @@ export class ResponseReader {
       throw new ResponseError(`transfer encoding ${encoding.slice(0, 32)}`);
     }
     if (length !== undefined && !/^[0-9]{1,15}$/.test(length)) {
-      throw new ResponseError("a content length that is no number");
+      throw new ResponseError("invalid Content-Length");
     }
     const keepsAlive = isHttp11 && hasEnd && !connection.includes("close");
     this.#missingBytes = 0;
@@ -189,24 +189,24 @@ export class ResponseReader {
     while (position < chunk.length) {
       const byte = chunk[position++]!;
       if (byte === LF) {
-        if (this.#digitsCount === 0) throw new ResponseError("a chunk without a size");
+        if (this.#digitsCount === 0) throw new ResponseError("missing chunk size");
         this.#missingBytes = this.#chunkBytes;
         this.#lineBytes = 0;
         this.#trailerLines = 0;
         this.#awaited = this.#chunkBytes === 0 ? "trailers" : "chunk";
         return position;
       }
-      if (++this.#lineBytes > MAX_LINE_BYTES)
-        throw new ResponseError("a chunk line without an end");
+      if (++this.#lineBytes > MAX_LINE_BYTES) throw new ResponseError("chunk line too long");
       if (this.#areDigitsOver) continue;
       const digit = hexDigit(byte);
       if (digit < 0) {
         this.#areDigitsOver = true;
         continue;
       }
-      if (++this.#digitsCount > 16) throw new ResponseError("a chunk size of over 16 digits");
+      if (++this.#digitsCount > 16) throw new ResponseError("chunk size exceeds 16 digits");
       this.#chunkBytes = this.#chunkBytes * 16 + digit;
-      if (!Number.isSafeInteger(this.#chunkBytes)) throw new ResponseError("a chunk beyond 2^53");
+      if (!Number.isSafeInteger(this.#chunkBytes))
+        throw new ResponseError("chunk size exceeds 2^53");
     }
     return position;
   }
@@ -214,7 +214,7 @@ export class ResponseReader {
   #readChunkEnd(chunk: Uint8Array, position: number): number {
     const byte = chunk[position]!;
     if (byte === LF) this.#awaitChunk();
-    else if (byte !== CR) throw new ResponseError("a chunk that is longer than its size");
+    else if (byte !== CR) throw new ResponseError("chunk is longer than its declared size");
     return position + 1;
   }
 
@@ -227,10 +227,9 @@ export class ResponseReader {
           return position;
         }
         this.#lineBytes = 0;
-        if (++this.#trailerLines > MAX_TRAILER_LINES)
-          throw new ResponseError("trailers without end");
+        if (++this.#trailerLines > MAX_TRAILER_LINES) throw new ResponseError("too many trailers");
       } else if (byte !== CR && ++this.#lineBytes > MAX_LINE_BYTES) {
-        throw new ResponseError("a trailer without an end");
+        throw new ResponseError("trailer line too long");
       }
     }
     return position;

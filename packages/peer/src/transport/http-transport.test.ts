@@ -151,9 +151,9 @@ test("HttpTransport closes a stream with bad bytes, says why, and dials again", 
   b.transport.addPeer(A, [peer.url]);
   const bad: readonly (readonly ["message" | "msgapp", Buffer, string])[] = [
     ["msgapp", chunk(Buffer.from([9])), "type byte 9"],
-    ["message", chunk(Buffer.from("7fffffffffffffff", "hex")), "beyond 2^53"],
+    ["message", chunk(Buffer.from("7fffffffffffffff", "hex")), "exceeds 2^53"],
     ["message", chunk(Buffer.from("000000000000000208ff", "hex")), "unexpected end of message"],
-    ["message", chunk(Buffer.from("0001000000000000", "hex")), "over 536870912"],
+    ["message", chunk(Buffer.from("0001000000000000", "hex")), "exceeds the limit of 536870912"],
     ["message", Buffer.from("not a chunk\r\n"), "chunk"],
   ];
   for (const [kind, bytes, reason] of bad) {
@@ -249,7 +249,7 @@ test("HttpTransport goes on to the peer's next URL when one fails", async (t) =>
   await new Promise((resolve) => closed.close(resolve));
   a.transport.addPeer(B, [`http://127.0.0.1:${port}`, "ftp://nowhere", b.url]);
   await streaming(a);
-  assert.equal(a.logger.count("ignored a peer URL that cannot be dialled"), 1);
+  assert.equal(a.logger.count("ignored an unusable peer URL"), 1);
 });
 
 test("HttpTransport takes other URLs for a known peer", async (t) => {
@@ -362,7 +362,7 @@ test("HttpTransport opens no more remotes than its limit", async (t) => {
   const a = await member(t, { id: A, limits: { remotes: 3 } });
   for (let id = 1n; id < 9n; id++) a.transport.addRemote(id, ["http://127.0.0.1:1"]);
   assert.equal(a.logger.count("added new remote peer"), 3);
-  assert.equal(a.logger.count("there are too many"), 5);
+  assert.equal(a.logger.count("too many unknown members"), 5);
   a.transport.addRemote(A, [a.url]);
   assert.equal(a.logger.count("added new remote peer"), 3);
 });

@@ -69,7 +69,7 @@ export class HttpTransport implements PeerTransport {
     if (isStopped || id === identity.localId || id === 0n) return;
     if (this.#peers.has(id) || this.#remotes.has(id)) return;
     if (this.#remotes.size >= limits.remotes) {
-      logger.warn("ignored a member that is not known yet: there are too many", {
+      logger.warn("ignored an unknown member: too many unknown members", {
         "remote-peer-id": idText(id),
         limit: limits.remotes,
       });

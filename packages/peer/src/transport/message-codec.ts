@@ -100,7 +100,7 @@ export function readMessage(bytes: Uint8Array): raftpb.Message {
     !Number.isSafeInteger(message.commit) ||
     !Number.isSafeInteger(message.rejectHint)
   ) {
-    throw new DecodeError("number beyond 2^53 in a raft message");
+    throw new DecodeError("number exceeds 2^53 in a raft message");
   }
   const entries = message.entries;
   for (let i = 0; i < entries.length; i++) checkEntry(entries[i]!);
@@ -120,9 +120,9 @@ export function readEntry(bytes: Uint8Array): raftpb.Entry {
 
 function checkEntry(entry: raftpb.Entry): void {
   if (!Number.isSafeInteger(entry.Term) || !Number.isSafeInteger(entry.Index)) {
-    throw new DecodeError("number beyond 2^53 in a raft entry");
+    throw new DecodeError("number exceeds 2^53 in a raft entry");
   }
-  if (entry.Type < 0) throw new DecodeError(`type ${entry.Type} of a raft entry`);
+  if (entry.Type < 0) throw new DecodeError(`invalid raft entry type ${entry.Type}`);
 }
 
 /** Whether this is the message stream's link heartbeat, in either of its two encodings. */

@@ -61,7 +61,9 @@ export class MessageDecoder implements FrameDecoder {
         if (length === null) return;
         this.#messageBytes = uint64Of(length);
         if (this.#messageBytes > this.#maxBytes) {
-          throw new FrameError(`message of ${this.#messageBytes} bytes, over ${this.#maxBytes}`);
+          throw new FrameError(
+            `message of ${this.#messageBytes} bytes exceeds the limit of ${this.#maxBytes}`,
+          );
         }
       }
       const bytes = cursor.take(this.#messageBytes);

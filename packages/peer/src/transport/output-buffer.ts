@@ -58,7 +58,7 @@ export class OutputBuffer {
 
   /** Resets the buffer for reuse. Call only when no view returned by take() is still being read. */
   reset(): void {
-    assert(this.#consumed === this.length, "output dropped unwritten");
+    assert(this.#consumed === this.length, "output was discarded before it was written");
     this.length = 0;
     this.#consumed = 0;
     if (this.bytes.length > KEPT_CAPACITY_BYTES) {
@@ -80,7 +80,7 @@ export class OutputBuffer {
     this.reserve(2);
     const bytes = this.bytes;
     let rest = this.length - this.#chunkStart - CHUNK_HEAD_BYTES;
-    assert(rest > 0 && rest < TWO_32, "a chunk is empty or beyond 4 GiB");
+    assert(rest > 0 && rest < TWO_32, "chunk is empty or exceeds 4 GiB");
     for (let digit = 7; digit >= 0; digit--) {
       bytes[this.#chunkStart + digit] = HEX_DIGITS[rest & 15]!;
       rest >>>= 4;

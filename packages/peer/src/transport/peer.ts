@@ -249,7 +249,7 @@ function usableUrls(context: TransportContext, id: bigint, texts: readonly strin
     const url = parsePeerUrl(text);
     if (url !== null) urls.push(url);
     else {
-      context.logger.warn("ignored a peer URL that cannot be dialled", {
+      context.logger.warn("ignored an unusable peer URL", {
         "remote-peer-id": idText(id),
         url: text.slice(0, 200),
       });

@@ -160,7 +160,7 @@ export class RaftHandler {
       return;
     }
     if (request.httpVersion !== "1.1" || response.socket === null) {
-      plainText(response, 505, "streams need HTTP/1.1 and a connection of their own");
+      plainText(response, 505, "streams require HTTP/1.1 and a dedicated connection");
       return;
     }
     this.#open(kind, peer, request, response);
@@ -244,7 +244,7 @@ export class RaftHandler {
     // Never return 403 for a message addressed to another member, because the sender would stop
     // permanently.
     if (message.to !== identity.localId || message.type === raftpb.MessageType.MsgSnap) {
-      logger.warn("dropped a Raft message that this member cannot take", {
+      logger.warn("dropped a Raft message that this member cannot process", {
         "local-member-id": identity.localText,
         "remote-peer-id": idText(message.from),
         "message-to": idText(message.to),

@@ -209,7 +209,7 @@ export class StreamDialer implements ConnectionOwner {
     if (message.to !== identity.localId) return false;
     if (message.from !== this.#peerId && receiver.isRemoved(message.from)) return false;
     if (message.type !== raftpb.MessageType.MsgSnap) return true;
-    logger.warn("dropped a snapshot message that came without its database", this.#fields());
+    logger.warn("dropped a snapshot message that has no database", this.#fields());
     return false;
   }
 
@@ -322,7 +322,7 @@ export class StreamDialer implements ConnectionOwner {
     } else if (status === 404) {
       logger.debug("the peer does not know this member yet", fields);
     } else {
-      logger.warn("the peer did not answer with a stream", fields);
+      logger.warn("the peer did not respond with a stream", fields);
     }
   }
 

@@ -49,9 +49,9 @@ export class TransportContext {
 
   constructor(options: HttpTransportOptions) {
     const minClusterVersion = options.minClusterVersion ?? "3.0.0";
-    assert(options.localId !== 0n, "a member's id is never 0");
-    assert(parseVersion(options.serverVersion) !== null, "the server version is no version");
-    assert(parseVersion(minClusterVersion) !== null, "the least cluster version is no version");
+    assert(options.localId !== 0n, "member ID must not be 0");
+    assert(parseVersion(options.serverVersion) !== null, "invalid server version");
+    assert(parseVersion(minClusterVersion) !== null, "invalid minimum cluster version");
     this.identity = {
       localId: options.localId,
       localText: idText(options.localId),

@@ -182,11 +182,14 @@ function ownPair({ certFile, keyFile }: ListenTls): Pick<TlsOptions, "cert" | "k
 function metricsAddress(url: string, tls: ListenTls | null): [string, boolean] {
   const match = /^(https?):\/\/([^/]+)\/?$/.exec(url);
   if (match === null) {
-    throw new CommandError(1, `--metrics-addr ${JSON.stringify(url)} is not http://host:port`);
+    throw new CommandError(
+      1,
+      `--metrics-addr ${JSON.stringify(url)} must have the form http://host:port`,
+    );
   }
   const isSecure = match[1] === "https";
   if (isSecure && tls === null) {
-    throw new CommandError(1, "--metrics-addr needs --cert-file and --key-file for https");
+    throw new CommandError(1, "--metrics-addr requires --cert-file and --key-file for https");
   }
   return [match[2]!, isSecure];
 }

@@ -82,7 +82,7 @@ export class EndpointFollower {
       }
     } catch (error) {
       if (!(error instanceof Error)) throw error;
-      log.warn("failed to look for changed endpoints", { error: error.message });
+      log.warn("failed to sync endpoints", { error: error.message });
     }
     this.#arm();
   }

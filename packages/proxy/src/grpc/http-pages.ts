@@ -99,7 +99,7 @@ function healthResponse(health: Health): PageResponse {
 
 /** Returns the metrics of the first member that responds. */
 async function clusterMetrics({ client, tls }: PagesOptions): Promise<PageResponse> {
-  let failure = "there is no endpoint";
+  let failure = "no endpoints available";
   for (const endpoint of client.endpoints) {
     const url = endpointUrl(endpoint, usesTls([endpoint], tls !== null));
     try {

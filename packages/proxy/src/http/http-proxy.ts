@@ -86,7 +86,7 @@ export async function startHttpProxy(options: HttpProxyOptions): Promise<Running
       respondEndpoints(request, response, endpoints.all);
     } else {
       forwarding.handle(request, response).catch((error: unknown) => {
-        log.debug("a request could not be read", { error: String(error) });
+        log.debug("failed to read request", { error: String(error) });
         answer(response, 500, "httpproxy: the request could not be read");
       });
     }
@@ -115,7 +115,7 @@ function tunnelTls(tls: () => MemberTls, log: Logger): () => TlsSettings {
   const { user } = tls();
   if (user !== "") {
     log.warn(
-      "gRPC is forwarded without the proxy's certificate, since that names a user; members that demand a certificate refuse it",
+      "forwarding gRPC without the proxy's certificate because it identifies a user; members that require client certificates will reject these calls",
       { "common-name": user },
     );
   }

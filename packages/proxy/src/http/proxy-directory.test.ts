@@ -13,5 +13,5 @@ test("a proxy goes by its settings where a power failure has emptied what it rem
   writeFileSync(file, "");
   assert.equal(readPeerUrls(directory.path), null);
   writeFileSync(file, "{}");
-  assert.throws(() => readPeerUrls(directory.path), /does not hold the peer URLs/);
+  assert.throws(() => readPeerUrls(directory.path), /does not contain valid peer URLs/);
 });

@@ -40,7 +40,7 @@ export function readPeerUrls(dataDir: string): readonly string[] | null {
     // Reported below.
   }
   if (!Array.isArray(urls) || urls.some((url) => typeof url !== "string")) {
-    throw new Error(`${path} does not hold the peer URLs of a cluster`);
+    throw new Error(`${path} does not contain valid peer URLs`);
   }
   return urls as string[];
 }

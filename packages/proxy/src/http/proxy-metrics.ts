@@ -21,8 +21,12 @@ export class ProxyMetrics {
   constructor(registerProcessMetrics: (registry: MetricsRegistry) => void) {
     registerProcessMetrics(this.#registry);
     const counters = [
-      ["etcd_proxy_requests_total", "Requests that came in.", this.#requests],
-      ["etcd_proxy_handled_total", "Requests that a member answered.", this.#handled],
+      ["etcd_proxy_requests_total", "Requests received.", this.#requests],
+      [
+        "etcd_proxy_handled_total",
+        "Requests that received a response from a member.",
+        this.#handled,
+      ],
       ["etcd_proxy_dropped_total", "Requests that were not forwarded.", this.#dropped],
     ] as const;
     for (const [name, help, family] of counters) {
@@ -33,7 +37,7 @@ export class ProxyMetrics {
     this.#registry.add({
       name,
       type: "histogram",
-      help: "Time until a member's answer began.",
+      help: "Time to the first byte of a member's response.",
       writeSeries: (output) => output.labelled(name, this.#durations),
     });
   }

@@ -276,7 +276,7 @@ export class LeasingKv implements KvService {
       const { succeeded, responses, header } = await this.#tryWrite(operations, written, call);
       if (succeeded) return encodeResponse(responses, header);
       await this.#rightOfWay.ask(written, tries, call);
-      if (!call.isOpen) throw new Error("nobody waits for the answer");
+      if (!call.isOpen) throw new Error("the call was canceled");
     }
   }
 

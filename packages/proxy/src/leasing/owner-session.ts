@@ -66,10 +66,10 @@ export class OwnerSession {
         trust(ttlSeconds);
         if (this.#isClosed) await this.restart();
         else await this.#keep(id, ttlSeconds);
-        if (!this.#isClosed) log.warn("the session of owned keys was lost");
+        if (!this.#isClosed) log.warn("lost the leasing session");
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
-        this.#tell("there is no session for owned keys", error);
+        this.#tell("no leasing session", error);
       }
       if (!this.#isClosed) await this.#pause(OWNER_RETRY_MS);
     }
@@ -114,7 +114,7 @@ export class OwnerSession {
         await this.#options.onRenewed();
       } catch (error) {
         if (!(error instanceof ClientError)) throw error;
-        this.#tell("failed to renew the session of owned keys", error);
+        this.#tell("failed to renew the leasing session", error);
         pauseMs = OWNER_RETRY_MS;
       }
     }

@@ -48,7 +48,7 @@ export class RecordListener {
       this.#isListening = false;
       // Without an error, the next watch resumes where this one stopped.
       if (rejection !== null && !this.#isClosed) {
-        if (reported !== rejection) log.warn("keys cannot be owned", { error: rejection });
+        if (reported !== rejection) log.warn("failed to enable key leasing", { error: rejection });
         reported = rejection;
         const hadBegun = this.#nextRevision > 0;
         this.#nextRevision = 0;

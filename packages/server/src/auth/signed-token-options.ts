@@ -87,5 +87,5 @@ function checkKind(algorithm: string, key: KeyObject): void {
   const wanted = algorithm === "EdDSA" ? "ed25519" : algorithm.startsWith("ES") ? "ec" : "rsa";
   const curve = key.asymmetricKeyDetails?.namedCurve;
   const isRight = kind === wanted && (wanted !== "ec" || curve === CURVES[algorithm]);
-  if (!isRight) throw new Error(`a key of kind ${kind} ${curve ?? ""} is not for ${algorithm}`);
+  if (!isRight) throw new Error(`key type ${kind} ${curve ?? ""} cannot be used with ${algorithm}`);
 }

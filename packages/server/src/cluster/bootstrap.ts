@@ -358,7 +358,7 @@ async function matchMembers(
     }
     if (match === options.name) own = member;
   }
-  return own ?? `PeerURLs: no existing member has those of ${options.name}`;
+  return own ?? `PeerURLs: no existing member matches the peer URLs of ${options.name}`;
 }
 
 /**

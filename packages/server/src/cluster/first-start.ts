@@ -89,7 +89,7 @@ export async function bootstrapOf(
       const { lookup } = names;
       const found = await findCluster({ clock, timers: wakefulTimers, lookup, peers: requests });
       const bootstrap = await adoptCluster(config, found, { requests, log: logger });
-      if (bootstrap === null) throw new StartRefused("the member cannot join the cluster");
+      if (bootstrap === null) throw new StartRefused("failed to join the cluster");
       return bootstrap;
     }
     const discovery = { ...ports, log: logger, resolveHost: patient() };
@@ -98,7 +98,7 @@ export async function bootstrapOf(
       { ...config, ...members },
       { requests, resolveHost: patient(), log: logger },
     );
-    if (bootstrap === null) throw new StartRefused("the initial cluster does not fit");
+    if (bootstrap === null) throw new StartRefused("invalid initial cluster configuration");
     return bootstrap;
   } finally {
     requests.close();
@@ -112,10 +112,10 @@ async function membersOf(
 ): Promise<DiscoveredCluster> {
   if (!isDiscoveryRequested(config)) return config;
   if (ports.discover === undefined) {
-    throw new StartRefused("discovery needs a server that is started by the etcd command");
+    throw new StartRefused("discovery requires a server started by the etcd command");
   }
   const found = await ports.discover(config, ports);
-  if (found === null) throw new StartRefused("the members could not be discovered");
+  if (found === null) throw new StartRefused("failed to discover cluster members");
   return found;
 }
 

@@ -17,7 +17,7 @@ export const usageText = `Usage:
     Print all flags.
 
   etcd --config-file
-    Path of a configuration file; flags and variables are then ignored.
+    Path to a configuration file. If set, other flags and environment variables are ignored.
 
   etcd gateway
     Run the TCP gateway that forwards to a cluster.

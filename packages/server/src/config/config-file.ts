@@ -20,7 +20,7 @@ const MAX_FILE_BYTES = 4 * 1024 * 1024;
 /** The largest edit distance at which an unknown key is reported as a typo. */
 const MAX_TYPO_DISTANCE = 2;
 
-const NO_EFFECT = "a key of the configuration file has no effect";
+const NO_EFFECT = "configuration file key has no effect";
 
 /** Flags that select an action instead of a setting. */
 const commandLineOnly: ReadonlySet<string> = new Set<FlagName>(["config-file", "version"]);

@@ -138,7 +138,7 @@ export class SettingsDraft {
           }
           break;
         case "no longer":
-          notices.push(warning(`--${name} has no effect any more`));
+          notices.push(warning(`--${name} no longer has any effect`));
           break;
         case "nothing":
         case "kept":

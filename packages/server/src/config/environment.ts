@@ -86,7 +86,7 @@ export function applyEnvironment(
     } else if (givenFlags.has(flag) && value !== "") {
       notices.push({
         level: "warn",
-        message: "environment variable is shadowed by the command-line flag, which is used",
+        message: "environment variable is overridden by the command-line flag",
         fields: { "environment-variable": name },
       });
     }

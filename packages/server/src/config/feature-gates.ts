@@ -28,7 +28,7 @@ export type FeatureGate = keyof typeof featureGates;
  * Gates that do not apply to this implementation, with the reason. Setting one only logs a warning.
  */
 export const gatesWithoutEffect: { readonly [Name in FeatureGate]?: string } = {
-  TxnModeWriteWithSharedBuffer: "transactions are not buffered this way",
+  TxnModeWriteWithSharedBuffer: "transactions do not use a shared buffer",
 };
 
 export type FeatureGates = { readonly [Name in FeatureGate]: boolean };

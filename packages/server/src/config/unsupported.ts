@@ -20,13 +20,10 @@ interface Unsupported {
 
 const entries: readonly Unsupported[] = [
   older("experimental-enable-v2v3", "the v2 API (--experimental-enable-v2v3)"),
-  older("ca-file", "--ca-file; use --trusted-ca-file and --client-cert-auth: it"),
-  older(
-    "peer-ca-file",
-    "--peer-ca-file; use --peer-trusted-ca-file and --peer-client-cert-auth: it",
-  ),
-  older("peers", "--peers; use --initial-cluster: it"),
-  older("peers-file", "--peers-file; use --initial-cluster: it"),
+  older("ca-file", "--ca-file (use --trusted-ca-file and --client-cert-auth)"),
+  older("peer-ca-file", "--peer-ca-file (use --peer-trusted-ca-file and --peer-client-cert-auth)"),
+  older("peers", "--peers (use --initial-cluster)"),
+  older("peers-file", "--peers-file (use --initial-cluster)"),
 ];
 
 function older(

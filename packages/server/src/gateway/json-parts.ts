@@ -76,7 +76,7 @@ export class JsonParts {
 
   /** Yields the JSON that follows the last part. */
   *end(): Generator<string, void> {
-    assert(this.#restBytes === 0 && this.#inner === null, "a message ends inside a field");
+    assert(this.#restBytes === 0 && this.#inner === null, "message is truncated inside a field");
     this.#closeList();
     this.#writeSingle(this.#descriptor.fields.length);
     this.#text += "}";

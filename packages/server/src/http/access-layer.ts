@@ -98,11 +98,11 @@ function isHostAllowed(host: string, whitelist: readonly string[]): boolean {
 function unrecognizedHost(host: string): string {
   const shown = JSON.stringify(host);
   return `
-The Host header of this request was not recognized, so the request was refused: a page in a
-browser could otherwise reach this server through a name of its own (CVE-2018-5702).
+The request was rejected because its Host header was not recognized. This check protects
+against DNS rebinding attacks from web pages (CVE-2018-5702).
 
-* Enabling TLS switches this check off.
-* To let this host in, start the server with --host-whitelist ${shown}
+* Enabling TLS disables this check.
+* To allow this host, start the server with --host-whitelist ${shown}
 `;
 }
 

@@ -30,7 +30,7 @@ export class MetricsEndpoint {
     });
     registry.add({
       name: "promhttp_metric_handler_requests_in_flight",
-      help: "Scrapes that are being answered.",
+      help: "Scrapes in flight.",
       type: "gauge",
       writeSeries: (output) =>
         output.instrument("promhttp_metric_handler_requests_in_flight", "", this.#inFlight),

@@ -154,7 +154,7 @@ export class GrpcMetrics {
     if (!extensive) return;
     registry.add({
       name: "grpc_server_handling_seconds",
-      help: "Time from a call's start to its end.",
+      help: "Duration of calls.",
       type: "histogram",
       writeSeries(output) {
         for (const { labels, handlingSeconds } of shown()) {

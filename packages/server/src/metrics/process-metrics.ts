@@ -129,7 +129,12 @@ function readNetwork(text: string): readonly [number, number] {
 
 const declarations: readonly (readonly [string, MetricType, string, keyof ProcessFacts])[] = [
   ["process_cpu_seconds_total", "counter", "CPU time, user and system.", "cpuSeconds"],
-  ["process_start_time_seconds", "gauge", "Unix time of the start.", "startTimeSeconds"],
+  [
+    "process_start_time_seconds",
+    "gauge",
+    "Process start time, in Unix seconds.",
+    "startTimeSeconds",
+  ],
   ["process_resident_memory_bytes", "gauge", "Resident memory.", "residentBytes"],
   ["process_virtual_memory_bytes", "gauge", "Virtual memory.", "virtualBytes"],
   ["process_virtual_memory_max_bytes", "gauge", "Limit of virtual memory.", "maxVirtualBytes"],
@@ -172,7 +177,11 @@ export function registerProcessMetrics(
       writeSeries: (output) => output.instrument(name, "", gauge),
     });
   };
-  addMemory("nodejs_heap_size_total_bytes", "Heap that the runtime holds.", () => memory.heapTotal);
+  addMemory(
+    "nodejs_heap_size_total_bytes",
+    "Heap reserved by the runtime.",
+    () => memory.heapTotal,
+  );
   addMemory("nodejs_heap_size_used_bytes", "Heap in use.", () => memory.heapUsed);
   addMemory("nodejs_external_memory_bytes", "Memory outside the heap.", () => memory.external);
 }

@@ -41,7 +41,10 @@ for (const host of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
 
 test("bindSharedPort() names what it could not bind", { skip }, () => {
   assert.throws(() => bindSharedPort({ host: "192.0.2.1", port: 1 }), SystemCallError);
-  assert.throws(() => bindSharedPort({ host: "localhost", port: 1 }), /localhost is no address/);
+  assert.throws(
+    () => bindSharedPort({ host: "localhost", port: 1 }),
+    /localhost is not an IP address/,
+  );
 });
 
 test("shortenTimeSlice() only shortens, and keeps the priority", { skip }, () => {

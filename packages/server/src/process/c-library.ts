@@ -169,7 +169,8 @@ export function bindSharedPort({ host, port }: { host: string; port: number }): 
  * the port and address are in network byte order.
  */
 function socketAddress(host: string, port: number): Buffer {
-  if (host !== "" && isIP(host) === 0) throw new SystemCallError(`bind: ${host} is no address`);
+  if (host !== "" && isIP(host) === 0)
+    throw new SystemCallError(`bind: ${host} is not an IP address`);
   const isSix = host === "" || isIPv6(host);
   const bytes = Buffer.alloc(isSix ? 28 : 16);
   Buffer.from(Uint16Array.of(isSix ? AF_INET6 : AF_INET).buffer).copy(bytes);

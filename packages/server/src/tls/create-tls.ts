@@ -225,7 +225,7 @@ const versions = { "TLS1.2": "TLSv1.2", "TLS1.3": "TLSv1.3" } as const satisfies
 function toProtocol(config: TlsConfig, logger: Logger): TlsProtocol {
   const { ciphers, missing, isTls13Only } = chooseCipherSuites(config.cipherSuites);
   for (const suite of missing) {
-    logger.warn("a cipher suite is not available in this build; leaving it out", {
+    logger.warn("ignoring a cipher suite that is not available in this build", {
       "cipher-suite": suite,
     });
   }

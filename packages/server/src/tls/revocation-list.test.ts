@@ -37,7 +37,7 @@ test("RevocationList reads both formats, again when the file changes", async (t)
   writeFileSync(path, "nonsense");
   await assert.rejects(async () => list.serials(), {
     name: "TlsInputError",
-    message: `x509: malformed crl in ${path}: neither DER nor PEM of a list`,
+    message: `x509: malformed crl in ${path}: not a CRL in DER or PEM format`,
   });
 });
 

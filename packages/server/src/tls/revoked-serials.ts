@@ -24,7 +24,7 @@ export function* revokedSerials(file: Buffer): Generator<void, SerialNumbers> {
     const at = file.indexOf(begin, 0, "latin1");
     if (at < 0) continue;
     const end = file.indexOf(`-----END ${label}-----`, at, "latin1");
-    if (end < 0) throw new DerError(`no end of ${label}`);
+    if (end < 0) throw new DerError(`missing END marker for ${label}`);
     return yield* serialsOf(yield* fromBase64(file.subarray(at + begin.length, end)));
   }
   return yield* serialsOf(file);
@@ -48,7 +48,7 @@ function* fromBase64(text: Buffer): Generator<void, Buffer> {
 }
 
 function* serialsOf(der: Buffer): Generator<void, SerialNumbers> {
-  if (der[0] !== Tag.Sequence) throw new DerError("neither DER nor PEM of a list");
+  if (der[0] !== Tag.Sequence) throw new DerError("not a CRL in DER or PEM format");
   const fields = new DerValue(der).read(Tag.Sequence, "content");
   const time = (): DerValue | null =>
     fields.optional(Tag.UtcTime) ?? fields.optional(Tag.GeneralizedTime);
@@ -56,7 +56,7 @@ function* serialsOf(der: Buffer): Generator<void, SerialNumbers> {
   fields.optional(Tag.Integer);
   fields.read(Tag.Sequence, "algorithm");
   fields.read(Tag.Sequence, "issuer");
-  if (time() === null) throw new DerError("no time of issue");
+  if (time() === null) throw new DerError("missing thisUpdate time");
   time();
   const entries = fields.optional(Tag.Sequence);
   const serials: Set<bigint>[] = [];

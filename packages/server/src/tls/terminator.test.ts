@@ -391,7 +391,7 @@ test("a peer that does not trust this member's certificate leaves a line in the 
   );
   for (const { msg, error } of site.lines) {
     assert.equal(msg, "rejected connection on peer endpoint");
-    assert.match(String(error), /may not trust the certificate/);
+    assert.match(String(error), /may not trust this member's certificate/);
   }
 });
 

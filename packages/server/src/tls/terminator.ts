@@ -283,7 +283,7 @@ export class TlsTerminator {
   async #checkLater(chain: Chain, socket: TLSSocket, handshake: Handshake): Promise<void> {
     const { timers } = this.#options.side;
     if (this.#identities.size >= MAX_PENDING_IDENTITIES) {
-      throw new IdentityRefused("too many client certificates wait to be checked");
+      throw new IdentityRefused("too many pending client certificate checks");
     }
     this.#identities.add(socket);
     let timer: TimerHandle | null = null;
@@ -339,7 +339,7 @@ class TooManyHandshakes extends Error {
 }
 
 const SILENT_DISCONNECT =
-  "EOF in the handshake: the peer has stopped, or may not trust the certificate of this member";
+  "EOF during handshake: the peer stopped or may not trust this member's certificate";
 
 function serverNameOf(socket: TLSSocket): string {
   const { servername } = socket as TLSSocket & { readonly servername?: string | false | null };

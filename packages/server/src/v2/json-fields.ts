@@ -13,7 +13,7 @@ export class JsonTypeError extends Error {
 /** @throws JsonTypeError. */
 export function recordOf(value: unknown, what: string): JsonRecord {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    throw new JsonTypeError(`${what} is no object`);
+    throw new JsonTypeError(`${what} is not an object`);
   }
   return value as JsonRecord;
 }
@@ -25,7 +25,7 @@ export function recordOf(value: unknown, what: string): JsonRecord {
  */
 export function textField(record: JsonRecord, name: string): string {
   const value = fieldOf(record, name) ?? "";
-  if (typeof value !== "string") throw new JsonTypeError(`${name} is no string`);
+  if (typeof value !== "string") throw new JsonTypeError(`${name} is not a string`);
   return value;
 }
 
@@ -37,9 +37,9 @@ export function textField(record: JsonRecord, name: string): string {
 export function textsField(record: JsonRecord, name: string): readonly string[] | null {
   const value = fieldOf(record, name);
   if (value === null) return null;
-  if (!Array.isArray(value)) throw new JsonTypeError(`${name} is no list`);
+  if (!Array.isArray(value)) throw new JsonTypeError(`${name} is not an array`);
   return value.map((item: unknown) => {
-    if (typeof item !== "string") throw new JsonTypeError(`${name} holds more than strings`);
+    if (typeof item !== "string") throw new JsonTypeError(`${name} must contain only strings`);
     return item;
   });
 }

@@ -190,7 +190,7 @@ export class LmdbCommits {
     this.#begunMs = this.#nowMs();
     const timeoutMs = this.#options.commitTimeoutMs ?? COMMIT_TIMEOUT_MS;
     this.#watchdog = setSuspendAwareTimeout(this.#options.timers, timeoutMs, () => {
-      const cause = new Error(`no answer within ${timeoutMs} ms`);
+      const cause = new Error(`timed out after ${timeoutMs} ms`);
       lifetime.fail(
         new StorageError("commit-stalled", { action: "commit to", path: files.path, cause }),
       );

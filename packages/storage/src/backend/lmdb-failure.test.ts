@@ -367,7 +367,7 @@ test("defragment() ends the backend when the new file's name may not be durable"
   fileSystem.fails = true;
   await assert.rejects(backend.defragment(), /sync the directory/);
   assert.equal(failures.length, 1);
-  assert.throws(() => backend.put("meta", key, key), /after it ended/);
+  assert.throws(() => backend.put("meta", key, key), /closed or failed/);
   await backend.close();
 
   // The next start finds one whole file or the other, with what was committed before.

@@ -90,7 +90,7 @@ export class LmdbFileWork {
     const { lifetime, files } = this.#store;
     lifetime.assertUsable();
     const { content } = built;
-    assert(typeof content === "string", "a backend on disk takes a store on disk");
+    assert(typeof content === "string", "an on-disk backend requires an on-disk store");
     void this.#enqueue(async () => {
       try {
         await this.#commits.idle();
@@ -159,7 +159,7 @@ export class LmdbFileWork {
       files.syncNames();
     } catch (error) {
       // After a crash the path may refer to either file, so neither can accept another commit.
-      const failure = engineFailure("put a copy in the place of", files.path, error);
+      const failure = engineFailure("replace", files.path, error);
       lifetime.fail(failure);
       oldFile.close();
       await engine.close();

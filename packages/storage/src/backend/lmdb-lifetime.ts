@@ -29,7 +29,7 @@ export class LmdbLifetime {
   assertUsable(): void {
     if (!this.isOver) return;
     throw new StorageError("closed", {
-      action: "use the store after it ended in",
+      action: "use the closed or failed store",
       path: this.#files.path,
       cause: this.#failure ?? undefined,
     });

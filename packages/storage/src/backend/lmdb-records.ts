@@ -100,10 +100,10 @@ export class LmdbRecords {
       }
       if (group.length > 0) yield* sortedFrom(group, start);
       if (isWhole && count !== expected) {
-        throw new CorruptionError(
-          `bucket ${bucket} shows ${count} records and counts ${expected}`,
-          { file: this.#file, offset: -1 },
-        );
+        throw new CorruptionError(`bucket ${bucket} has ${count} records, expected ${expected}`, {
+          file: this.#file,
+          offset: -1,
+        });
       }
     } finally {
       stored.return?.();
@@ -116,7 +116,7 @@ export class LmdbRecords {
     const counts = this.engine.counts();
     this.#viewsCount++;
     const pinned = (): ReadTransaction => {
-      assert(transaction !== null, "a closed view is read");
+      assert(transaction !== null, "read from a closed view");
       return transaction;
     };
     return {

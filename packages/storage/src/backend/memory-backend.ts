@@ -187,7 +187,7 @@ export class MemoryBackend implements Backend {
 
   replace(built: BuiltStore, done: (error: StorageError | null) => void): void {
     const { content } = built;
-    assert(content instanceof MemoryBackend, "a backend in memory takes a store in memory");
+    assert(content instanceof MemoryBackend, "an in-memory backend requires an in-memory store");
     queueMicrotask(() => {
       if (this.#isClosed) return;
       this.#tables = content.#tables.copy();
@@ -201,7 +201,7 @@ export class MemoryBackend implements Backend {
 
   openView(): BackendView {
     this.#assertOpen();
-    assert(this.#committed.length === 0, "a view of commits that are not durable");
+    assert(this.#committed.length === 0, "cannot open a view while commits are not durable");
     const tables = this.#tables.copy();
     const value = tables.of("meta").get(bytesToLatin1(metaKeys.consistentIndex));
     return {

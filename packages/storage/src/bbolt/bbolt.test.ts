@@ -236,7 +236,7 @@ test("validateBbolt() finds wrong freelists", async () => {
   };
   await refuses(() => [2], /in use and free/);
   await refuses((used) => [used + 3], /neither in use nor free/);
-  await refuses((used) => [used + 1, used + 1], /free twice/);
+  await refuses((used) => [used + 1, used + 1], /duplicate page in the freelist/);
   await refuses(() => [1], /free page 1/);
 });
 
@@ -262,15 +262,15 @@ test("validateBbolt() finds double references, wrong ids, wrong order and short 
     reader.treePage(reader.bucket(name)!.rootId!, true);
   const view = (bytes: Uint8Array): DataView => new DataView(bytes.buffer, bytes.byteOffset);
   const branchChild = (page: { id: number }, i: number): number => page.id * 1024 + 16 + i * 16 + 8;
-  await refuses(/reached twice/, (bytes, reader) => {
+  await refuses(/referenced twice/, (bytes, reader) => {
     const [a, b] = [rootOf(reader, "a"), rootOf(reader, "b")];
     view(bytes).setBigUint64(branchChild(a, 1), BigInt(reader.child(b, 1)), true);
   });
-  await refuses(/reached twice|key of its neighbour|out of order/, (bytes, reader) => {
+  await refuses(/referenced twice|key outside its range|out of order/, (bytes, reader) => {
     const a = rootOf(reader, "a");
     view(bytes).setBigUint64(branchChild(a, 1), BigInt(reader.child(a, 2)), true);
   });
-  await refuses(/calls itself 3/, (bytes, reader) => {
+  await refuses(/has id 3 in its header/, (bytes, reader) => {
     view(bytes).setUint32(rootOf(reader, "a").id * 1024, 3, true);
   });
   await refuses(/out of order/, (bytes, reader) => {

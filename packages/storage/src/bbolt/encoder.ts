@@ -62,7 +62,7 @@ export class BboltEncoder {
 
   /** Buckets may come in any order; each name once. */
   beginBucket(name: Uint8Array): void {
-    assert(this.#tree === null, "a bucket begins inside another");
+    assert(this.#tree === null, "nested buckets are not supported");
     this.#name = name;
     this.#tree = new Tree(0);
   }
@@ -112,7 +112,7 @@ export class BboltEncoder {
 
   #addElement(tree: Tree, key: Uint8Array, value: Uint8Array): void {
     if (key.length === 0 || key.length > MAX_KEY_BYTES)
-      assert(false, `a key of ${key.length} bytes`);
+      assert(false, `invalid key length: ${key.length} bytes`);
     const bytes = ELEMENT_BYTES + key.length + value.length;
     const isFull = tree.leafBytes + bytes > this.#pageBytes || tree.count >= MAX_PAGE_COUNT;
     if (isFull && tree.count > 0) this.#writeLeafPage(tree);
@@ -240,7 +240,7 @@ class Tree {
   }
 
   add(key: Uint8Array, value: Uint8Array, copiesValue: boolean): void {
-    assert(compareBytes(this.#lastKey, key) < 0, "keys do not ascend within a bucket");
+    assert(compareBytes(this.#lastKey, key) < 0, "keys are out of order within a bucket");
     if (this.#lastKey.length !== key.length) this.#lastKey = new Uint8Array(key.length);
     const start = this.#dataBytes;
     this.#dataBytes += key.length + value.length;

@@ -74,7 +74,8 @@ export class BboltReader {
   buckets(): Bucket[] {
     const buckets: Bucket[] = [];
     this.#walk(this.meta.rootId, null, new Uint8Array(0), (key, value, page, flags) => {
-      if (flags !== BUCKET_ELEMENT) throw this.damage("bbolt: a pair among the buckets", page.id);
+      if (flags !== BUCKET_ELEMENT)
+        throw this.damage("bbolt: unexpected key-value pair in the root bucket", page.id);
       buckets.push(this.#bucket(key.slice(), value, page));
       return true;
     });
@@ -91,7 +92,7 @@ export class BboltReader {
    */
   scan(bucket: Bucket, start: Uint8Array, visit: Visit): void {
     this.#walk(bucket.rootId, bucket.inline, start, (key, value, page, flags) => {
-      if (flags !== 0) throw this.damage("bbolt: a bucket inside a bucket", page.id);
+      if (flags !== 0) throw this.damage("bbolt: unexpected nested bucket", page.id);
       return visit(key, value);
     });
   }
@@ -124,9 +125,9 @@ export class BboltReader {
     const { pageBytes, highWaterMark } = this.meta;
     if (id < 2 || id >= highWaterMark) throw this.damage(`bbolt: page id ${id} is out of range`, 0);
     let bytes = this.#file.read(id * pageBytes, pageBytes);
-    if (bytes.length < pageBytes) throw this.damage(`bbolt: page ${id} is cut off`, id);
+    if (bytes.length < pageBytes) throw this.damage(`bbolt: page ${id} is truncated`, id);
     if (readUint64(bytes, 0) !== id) {
-      throw this.damage(`bbolt: page ${id} calls itself ${readUint64(bytes, 0)}`, id);
+      throw this.damage(`bbolt: page ${id} has id ${readUint64(bytes, 0)} in its header`, id);
     }
     const flags = readUint16(bytes, 8);
     const count = readUint16(bytes, 10);
@@ -135,7 +136,7 @@ export class BboltReader {
       if (id + overflow >= highWaterMark) throw this.damage(`bbolt: page ${id} overflows`, id);
       bytes = this.#file.read(id * pageBytes, (overflow + 1) * pageBytes);
       if (bytes.length < (overflow + 1) * pageBytes) {
-        throw this.damage(`bbolt: page ${id} is cut off`, id);
+        throw this.damage(`bbolt: page ${id} is truncated`, id);
       }
     }
     return { bytes, flags, count, overflow };
@@ -181,7 +182,7 @@ export class BboltReader {
   }
 
   #outside(page: Page): CorruptionError {
-    return this.damage(`bbolt: page ${page.id} has an element outside of it`, page.id);
+    return this.damage(`bbolt: page ${page.id} has an element out of bounds`, page.id);
   }
 
   #bucket(name: Uint8Array, value: Uint8Array, page: Page): Bucket {
@@ -189,7 +190,7 @@ export class BboltReader {
     const rootId = readUint64(value, 0);
     if (rootId !== 0) {
       if (value.length !== BUCKET_HEADER_BYTES) {
-        throw this.damage("bbolt: a bucket header of wrong size", page.id);
+        throw this.damage("bbolt: invalid bucket header size", page.id);
       }
       return { name, rootId, inline: null };
     }
@@ -269,7 +270,7 @@ function readMeta(file: OpenFile): Meta {
   const reasons: string[] = [];
   let best: Meta | null = null;
   const consider = (bytes: Uint8Array): Meta | null => {
-    const meta = bytes.length < META_BYTES ? "cut off" : decodeMeta(bytes);
+    const meta = bytes.length < META_BYTES ? "truncated" : decodeMeta(bytes);
     if (typeof meta === "string") {
       reasons.push(meta);
       return null;

@@ -29,7 +29,7 @@ export function* validateBbolt(reader: BboltReader): Generator<void, BboltSummar
   const mark = (id: number, overflow: number): void => {
     for (let page = id; page <= id + overflow; page++) {
       if ((reached[page >>> 3]! & (1 << (page & 7))) !== 0) {
-        throw reader.damage(`bbolt: page ${page} is reached twice`, page);
+        throw reader.damage(`bbolt: page ${page} is referenced twice`, page);
       }
       reached[page >>> 3]! |= 1 << (page & 7);
       reachedCount++;
@@ -53,7 +53,7 @@ export function* validateBbolt(reader: BboltReader): Generator<void, BboltSummar
       previous = key;
     }
     if (upper !== null && previous !== null && compareBytes(previous, upper) >= 0) {
-      throw reader.damage(`bbolt: page ${page.id} has a key of its neighbour`, page.id);
+      throw reader.damage(`bbolt: page ${page.id} has a key outside its range`, page.id);
     }
   };
   const walk = function* (treeRootId: number): Generator<void, void, void> {
@@ -110,14 +110,14 @@ function readFreelist(
   mark: (id: number, overflow: number) => void,
 ): Set<number> {
   const { bytes, flags, count: shortCount, overflow } = reader.rawPage(id);
-  if (flags !== PageFlag.freelist) throw reader.damage(`bbolt: page ${id} is no freelist`, id);
+  if (flags !== PageFlag.freelist) throw reader.damage(`bbolt: page ${id} is not a freelist`, id);
   mark(id, overflow);
   const isLong = shortCount === 0xffff;
   const count = isLong ? readUint64(bytes, PAGE_HEADER_BYTES) : shortCount;
   const start = PAGE_HEADER_BYTES + (isLong ? 8 : 0);
-  if (start + count * 8 > bytes.length) throw reader.damage("bbolt: the freelist is cut off", id);
+  if (start + count * 8 > bytes.length) throw reader.damage("bbolt: the freelist is truncated", id);
   const ids = new Set<number>();
   for (let i = 0; i < count; i++) ids.add(readUint64(bytes, start + i * 8));
-  if (ids.size !== count) throw reader.damage("bbolt: a page is free twice", id);
+  if (ids.size !== count) throw reader.damage("bbolt: duplicate page in the freelist", id);
   return ids;
 }

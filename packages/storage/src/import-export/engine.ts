@@ -97,7 +97,7 @@ function lmdbCopies(fileSystem: FileSystem, timers: Timers): StoreCopies {
   return {
     format: LMDB_COPY_FORMAT,
     open: async (backend, path, signal) => {
-      assert(backend instanceof LmdbBackend, "the backend is of another engine");
+      assert(backend instanceof LmdbBackend, "the backend uses a different storage engine");
       const copy = await backend.copy(path);
       try {
         // Corruption is reported for the store: a temporary copy is deleted below.
@@ -145,7 +145,7 @@ async function appliedIndexOf(path: string): Promise<number> {
   try {
     const index = engine.get("meta", metaKeys.consistentIndex, null);
     if (index === undefined || index.length < INDEX_BYTES) {
-      throw new CorruptionError("the copy of a store holds no index", { file: path, offset: -1 });
+      throw new CorruptionError("the store copy has no applied index", { file: path, offset: -1 });
     }
     return readUint64(index, 0);
   } finally {

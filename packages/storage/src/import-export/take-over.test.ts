@@ -68,9 +68,9 @@ test("finishTakeOver() refuses another database, and knows one that was imported
     name: "StorageError",
     code: "unusable",
     message:
-      `cannot choose between our own store and that of a Go member, which are both in ${directory}: ` +
+      `cannot choose between the Kvorum store and the Go etcd database, which are both in ${directory}: ` +
       "kvorum.mdb has the log up to index 12, db up to 10; " +
-      `to go on with the newer one: mv ${path} ${path}.unused`,
+      `to continue with the newer one: mv ${path} ${path}.unused`,
   });
   assert.ok(fs.existsSync(path));
   await finishTakeOver({ directory, ...ports, otherSources: [received] });

@@ -54,7 +54,7 @@ export async function takeOverDatabase(options: TakeOverOptions): Promise<Import
       }
       const differing = await differingBuckets(backend, imported.checksums, timers);
       if (differing.length > 0) {
-        const what = `the copy of ${differing.join(", ")} does not hold what the file holds`;
+        const what = `the copy of ${differing.join(", ")} does not match the source file`;
         throw new CorruptionError(what, { file: path, offset: -1 });
       }
       await amend?.(backend, imported);
@@ -101,9 +101,9 @@ function twoStores(fileSystem: FileSystem, directory: string, ownIndex: number):
   const unused = join(directory, isOursOlder ? `unused-${LMDB_FILE}` : `${BBOLT_FILE}.unused`);
   const reason =
     `${LMDB_FILE} has the log up to index ${ownIndex}, ${BBOLT_FILE} up to ${goIndex}; ` +
-    `to go on with the newer one: mv ${shellWord(older)} ${shellWord(unused)}`;
+    `to continue with the newer one: mv ${shellWord(older)} ${shellWord(unused)}`;
   return new StorageError("unusable", {
-    action: "choose between our own store and that of a Go member, which are both in",
+    action: "choose between the Kvorum store and the Go etcd database, which are both in",
     path: directory,
     cause: new Error(reason),
   });

@@ -55,14 +55,14 @@ export function checkBlocks(file: OpenFile, checksums: OpenFile): void {
   const bytes = checksums.read(0, checksums.sizeBytes());
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   if (bytes.length < HEAD_BYTES || fastCrc32c(bytes.subarray(4)) !== view.getUint32(0, true)) {
-    throw new CorruptionError("the checksums do not match their own", {
+    throw new CorruptionError("the checksum file is corrupt", {
       file: checksums.path,
       offset: 0,
     });
   }
   const sizeBytes = file.sizeBytes();
   if (view.getBigUint64(4, true) !== BigInt(sizeBytes)) {
-    throw new CorruptionError(`the file had ${view.getBigUint64(4, true)} bytes`, {
+    throw new CorruptionError(`file size mismatch: expected ${view.getBigUint64(4, true)} bytes`, {
       file: file.path,
       offset: sizeBytes,
     });

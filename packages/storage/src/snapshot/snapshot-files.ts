@@ -267,7 +267,7 @@ export function readSnapshotFile(fileSystem: FileSystem, path: string): raftpb.S
       throw new StorageError("read-failed", {
         action: "read",
         path,
-        cause: new Error(`${sizeBytes} bytes are more than a snapshot file can have`),
+        cause: new Error(`${sizeBytes} bytes exceed the maximum snapshot file size`),
       });
     }
     return decodeSnapshotFile(file.read(0, sizeBytes));

@@ -34,7 +34,7 @@ export function prepareLogDirectory(fileSystem: FileSystem, directory: string): 
       action: "create a log in",
       path: directory,
       cause: new Error(
-        status.kind === "directory" ? "the directory holds other files" : "not a directory",
+        status.kind === "directory" ? "the directory contains other files" : "not a directory",
       ),
     });
   }

@@ -162,7 +162,7 @@ class LogChecks {
 
   entry(record: LogRecord): raftpb.Entry {
     const entry = parseEntry(record.data);
-    if (entry === null) throw record.damage("wal: an entry record does not hold an entry");
+    if (entry === null) throw record.damage("wal: invalid entry record");
     if (this.hardState !== null && entry.Index <= this.hardState.commit) {
       throw record.damage(
         `wal: entry ${entry.Index} replaces one at or below commit index ${this.hardState.commit}`,
@@ -174,7 +174,7 @@ class LogChecks {
 
   snapshot(record: LogRecord): walpb.Snapshot {
     const snapshot = parseSnapshotRecord(record.data);
-    if (snapshot === null) throw record.damage("wal: a snapshot record does not hold a snapshot");
+    if (snapshot === null) throw record.damage("wal: invalid snapshot record");
     if (snapshot.index > this.lastIndex) this.lastIndex = snapshot.index;
     return snapshot;
   }
@@ -188,11 +188,11 @@ class LogChecks {
 
   #state(record: LogRecord): void {
     const state = parseHardState(record.data);
-    if (state === null) throw record.damage("wal: a state record does not hold a state");
+    if (state === null) throw record.damage("wal: invalid state record");
     const before = this.hardState;
     if (before !== null && (state.term < before.term || state.commit < before.commit)) {
       throw record.damage(
-        `wal: state goes back from term ${before.term}, commit ${before.commit} to term ${state.term}, commit ${state.commit}`,
+        `wal: state regressed from term ${before.term}, commit ${before.commit} to term ${state.term}, commit ${state.commit}`,
       );
     }
     this.hardState = state;

@@ -170,7 +170,7 @@ function putUint32(bytes: Uint8Array, at: number, value: number): void {
 /** Writes a counter as a varint and returns the offset after it. */
 function putVarint(bytes: Uint8Array, at: number, value: number): number {
   if (value < 0x80) {
-    assert(value >= 0, "a log record holds a negative number");
+    assert(value >= 0, "a log record contains a negative number");
     bytes[at] = value;
     return at + 1;
   }

@@ -87,7 +87,7 @@ export class SegmentReader {
     const frameBytes = size + padding;
     if (frameBytes > left - 8) {
       this.#load(left);
-      if (!this.#headAgrees(left, size)) throw this.#damaged("the length of a record is wrong");
+      if (!this.#headAgrees(left, size)) throw this.#damaged("invalid record length");
       throw this.#torn(`unexpected EOF in a record of ${size} bytes`, "an earlier segment");
     }
     at = this.#load(8 + frameBytes) + 8;
@@ -115,7 +115,7 @@ export class SegmentReader {
     const length = Math.min(left, SECTOR_BYTES - (this.offset % SECTOR_BYTES));
     const at = this.#load(length);
     if (!isZero(this.#window, at, at + length)) {
-      throw this.#damaged("a length of zero in front of other bytes");
+      throw this.#damaged("zero record length followed by data");
     }
   }
 
@@ -144,7 +144,7 @@ export class SegmentReader {
   }
 
   #damaged(what: string): CorruptionError {
-    return new CorruptionError(`wal: damaged record: ${what}`, {
+    return new CorruptionError(`wal: corrupt record: ${what}`, {
       file: this.#file.path,
       offset: this.recordOffset,
     });
@@ -157,7 +157,7 @@ export class SegmentReader {
     this.#window = this.#file.read(this.offset, Math.max(length, WAL_READ_WINDOW_BYTES));
     this.#windowOffset = this.offset;
     if (this.#window.length < length) {
-      throw new CorruptionError("wal: the file became shorter while it was read", {
+      throw new CorruptionError("wal: the file was truncated while being read", {
         file: this.#file.path,
         offset: this.offset + this.#window.length,
       });

@@ -302,7 +302,7 @@ export class Wal {
     if (stateBehind === null) this.#writeHeldBackState();
     this.#writer.snapshot(snapshot);
     if (stateBehind !== null) {
-      assert(stateBehind.commit >= snapshot.index, "a snapshot above the commit index");
+      assert(stateBehind.commit >= snapshot.index, "snapshot index is above the commit index");
       this.#state = stateBehind;
       this.#isStateHeldBack = false;
       this.#writer.state(stateBehind);
@@ -386,7 +386,7 @@ export class Wal {
   #assertUsable(): void {
     if (this.#failure === null && !this.#isClosed) return;
     throw new StorageError("closed", {
-      action: "use the log after it ended in",
+      action: "use the closed or failed log in",
       path: this.#directory,
       cause: this.#failure ?? undefined,
     });

@@ -139,7 +139,7 @@ export class Applier {
     context: ApplyContext,
     isOver: (() => boolean) | null,
   ): ApplyOutcome | null {
-    assert(this.#unfinished === null, "an entry is applied before the one before it is done");
+    assert(this.#unfinished === null, "an entry was applied before the previous one finished");
     // The state already includes this entry and possibly later ones that overwrote its changes. It
     // also includes the membership and conf state, so raft must not see those changes again.
     if (entry.index <= this.#consistentIndex) return REPLAYED;
@@ -158,7 +158,7 @@ export class Applier {
 
   /** Resumes the entry that `apply` left unfinished. */
   goOn(isOver: (() => boolean) | null): ApplyOutcome | null {
-    assert(this.#unfinished !== null, "there is no entry to go on with");
+    assert(this.#unfinished !== null, "no entry to resume");
     this.#mvcc.resumeWrite();
     return this.#takeSteps(this.#unfinished, isOver);
   }
@@ -206,7 +206,7 @@ export class Applier {
   #applyLive(entry: CommittedEntry, context: ApplyContext): ApplyOutcome {
     if (entry.type === raftpb.EntryType.EntryConfChange) return this.#applyConfChange(entry);
     if (entry.type !== raftpb.EntryType.EntryNormal) {
-      assert(false, `entry ${entry.index} has type ${entry.type}, which no etcd applies`);
+      assert(false, `entry ${entry.index} has unsupported type ${entry.type}`);
     }
     if (entry.data === null || entry.data.length === 0) return EMPTY_ENTRY;
     const parser = this.#parser;
@@ -455,7 +455,7 @@ export class Applier {
     const { field, body, caller } = this.#parser;
     assert(
       field >= AuthField.ENABLE && field <= AuthField.ROLE_REVOKE_PERMISSION,
-      `entry ${entry.index} carries request ${field}, which this version does not know`,
+      `entry ${entry.index} contains request ${field}, which this version does not support`,
     );
     return this.#respond(auth.apply(field, body, caller, { index: entry.index, nowMs }));
   }

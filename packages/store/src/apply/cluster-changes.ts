@@ -61,7 +61,7 @@ export class ClusterChanges {
    */
   faultOf(command: V2Command): string | null {
     if (command.kind === "badVersion") {
-      return `${JSON.stringify(command.version)} is no cluster version`;
+      return `${JSON.stringify(command.version)} is not a valid cluster version`;
     }
     if (command.kind === "badAttributes") return command.reason;
     if (command.kind !== "attributes") return null;

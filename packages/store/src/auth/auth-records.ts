@@ -44,7 +44,10 @@ export class AuthRecords {
     load(backend, "authRoles", authpb.decodeRole, this.#roles);
     this.#isEnabled = backend.get("auth", AUTH_ENABLED)?.[0] === 1;
     const stored = backend.get("auth", AUTH_REVISION);
-    assert(stored === undefined || stored.length === 8, "auth/authRevision is no 64-bit counter");
+    assert(
+      stored === undefined || stored.length === 8,
+      "auth/authRevision is not a 64-bit counter",
+    );
     this.#revision = stored === undefined ? 0 : decodeUint64(stored);
     if (this.#revision === 0) this.advanceRevision();
   }

@@ -260,7 +260,10 @@ test("passwords come hashed, or in clear from members of 3.4", () => {
   assert.equal(password("np"), "");
   assert.deepEqual(h.store.auth.user("np")?.options, { noPassword: true });
   const bare = new StoreHarness();
-  assert.throws(() => bare.apply({ authUserAdd: { name: "u", password: "p" } }), /clear text/);
+  assert.throws(
+    () => bare.apply({ authUserAdd: { name: "u", password: "p" } }),
+    /plaintext password/,
+  );
 });
 
 test("below cluster version 3.5 the rules are those of 3.4", () => {

@@ -116,7 +116,7 @@ export class AuthRequests {
       case AuthField.ROLE_REVOKE_PERMISSION:
         return this.#revokePermission(etcdserverpb.decodeAuthRoleRevokePermissionRequest(body));
       default:
-        throw new Error(`entry ${place.index} carries auth request ${field}, which no etcd knows`);
+        throw new Error(`entry ${place.index} contains unknown auth request ${field}`);
     }
   }
 
@@ -322,7 +322,7 @@ export class AuthRequests {
     }
     if (password === "" && !this.#speaks34()) return EMPTY_BYTES;
     const { passwordHasher } = this.#parts;
-    assert(passwordHasher !== null, "a password in clear text, and nothing to hash it with");
+    assert(passwordHasher !== null, "cannot hash a plaintext password: no hasher is configured");
     return passwordHasher.hash(password);
   }
 

@@ -42,7 +42,7 @@ const END_OF_TIME = 2n ** 63n;
 /** Reads the v2 store image from the backend. */
 export function readKeyspaceImage(store: Pick<RecordStore, "get" | "scan">): KeyspaceImage {
   const refuse = (): never => {
-    throw new Error("an image of the keyspace is only read");
+    throw new Error("a v2 store image is read-only");
   };
   const records = new KeyspaceRecords(
     {
@@ -159,7 +159,7 @@ function eventsOf(hub: unknown): readonly KeyspaceEvent[] {
   if (hub === undefined || hub === null) return [];
   const queue = recordOf(recordOf(recordOf(hub)["EventHistory"])["Queue"]);
   const places = queue["Events"] ?? [];
-  if (!Array.isArray(places)) throw new JsonError("the events are no list");
+  if (!Array.isArray(places)) throw new JsonError("the events are not an array");
   return places
     .filter((place) => place !== null)
     .map((place) => {
@@ -194,14 +194,14 @@ export function recordOf(value: unknown): JsonRecord {
 
 function textOf(value: unknown): string {
   if (value === undefined) return "";
-  if (typeof value !== "string") throw new JsonError("a text of the keyspace is none");
+  if (typeof value !== "string") throw new JsonError("invalid string in the v2 store");
   return value;
 }
 
 function counterOf(value: unknown): number {
   if (value === undefined) return 0;
   if (!Number.isSafeInteger(value) || (value as number) < 0) {
-    throw new JsonError("an index of the keyspace is no counter");
+    throw new JsonError("invalid index in the v2 store");
   }
   return value as number;
 }
@@ -209,7 +209,7 @@ function counterOf(value: unknown): number {
 function instantOf(value: unknown): bigint | null {
   if (value === undefined || value === null || value === NEVER) return null;
   const instant = typeof value === "string" ? parseInstant(value) : null;
-  if (instant === null) throw new JsonError("an expiration of the keyspace is no time");
+  if (instant === null) throw new JsonError("invalid expiration time in the v2 store");
   return instant;
 }
 

@@ -128,7 +128,7 @@ test("keysOf() gives attached keys in byte order, without those detached", () =>
   for (const key of ["B", "a", "a\0", "\xff"]) f.lessor.detach(1n, key);
   assert.deepEqual(f.lessor.keysOf(1n), []);
   assert.throws(() => f.lessor.keysOf(3n), refuses("LeaseNotFound"));
-  assert.throws(() => f.lessor.attach(3n, "k"), /is not there/);
+  assert.throws(() => f.lessor.attach(3n, "k"), /not found/);
 });
 
 test("packedKeysOf() gives the keys of its first step, whatever changes between two", () => {

@@ -133,7 +133,7 @@ export class Lessor implements LeaseCommands {
 
   /** @throws CorruptionError if a stored lease cannot be decoded. */
   constructor(options: LessorOptions) {
-    assert(options.minTtlSeconds >= 1, "the lowest TTL is below one second");
+    assert(options.minTtlSeconds >= 1, "the minimum TTL is below one second");
     this.#backend = options.backend;
     this.#minTtlSeconds = options.minTtlSeconds;
     this.#hasCheckpoints = options.hasCheckpoints ?? false;
@@ -225,7 +225,7 @@ export class Lessor implements LeaseCommands {
 
   *keysInSteps(id: bigint, stepKeys: number): Generator<void, readonly string[]> {
     const keys = this.#keys[this.#table.find(id)];
-    assert(keys instanceof LeasedKeys, "a lease with few keys needs no steps");
+    assert(keys instanceof LeasedKeys, "a lease with few keys is not listed incrementally");
     const listed: string[] = [];
     for (const key of keys) {
       listed.push(key);
@@ -263,7 +263,7 @@ export class Lessor implements LeaseCommands {
 
   remove(id: bigint): void {
     const row = this.#table.find(id);
-    assert(row >= 0, `lease ${id} to remove is not there`);
+    assert(row >= 0, `cannot remove lease ${id}: not found`);
     this.#backend.delete("lease", leaseKey(id));
     this.#ends.remove(row);
     this.#checkpoints.remove(row);
@@ -276,7 +276,7 @@ export class Lessor implements LeaseCommands {
 
   attach(id: bigint, key: string): void {
     const row = this.#table.find(id);
-    assert(row >= 0, `lease ${id} to attach a key to is not there`);
+    assert(row >= 0, `cannot attach a key to lease ${id}: not found`);
     const keys = this.#keys[row];
     if (keys === undefined) this.#keys[row] = key;
     else if (typeof keys !== "string") {

@@ -109,9 +109,10 @@ function attributeFields(member: Member): string {
 
 function memberOf(object: JsonObject): Member {
   const id = object["id"] ?? 0n;
-  if (typeof id !== "bigint" || id < 0n || id >= 1n << 64n) throw new JsonError("id is no uint64");
+  if (typeof id !== "bigint" || id < 0n || id >= 1n << 64n)
+    throw new JsonError("id is not a uint64");
   const name = object["name"] ?? "";
-  if (typeof name !== "string") throw new JsonError("name is no string");
+  if (typeof name !== "string") throw new JsonError("name is not a string");
   return {
     id,
     name,
@@ -123,22 +124,22 @@ function memberOf(object: JsonObject): Member {
 
 export function objectOf(value: JsonValue, what: string): JsonObject {
   if (typeof value !== "object" || value === null || Array.isArray(value)) {
-    throw new JsonError(`${what} is no object`);
+    throw new JsonError(`${what} is not an object`);
   }
   return value;
 }
 
 function stringsOf(object: JsonObject, name: string): readonly string[] {
   const list = object[name] ?? [];
-  if (!Array.isArray(list)) throw new JsonError(`${name} is no list`);
+  if (!Array.isArray(list)) throw new JsonError(`${name} is not an array`);
   return list.map((item) => {
-    if (typeof item !== "string") throw new JsonError(`${name} holds something other than strings`);
+    if (typeof item !== "string") throw new JsonError(`${name} must contain only strings`);
     return item;
   });
 }
 
 function booleanOf(object: JsonObject, name: string): boolean {
   const value = object[name] ?? false;
-  if (typeof value !== "boolean") throw new JsonError(`${name} is no boolean`);
+  if (typeof value !== "boolean") throw new JsonError(`${name} is not a boolean`);
   return value;
 }

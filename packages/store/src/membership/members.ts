@@ -187,7 +187,7 @@ export class Members implements MembershipCommands {
         const { member, isPromote } = contextOf(change);
         assert(!this.#removed.has(id), `member ${memberIdText(id)} was removed and is added again`);
         if (isPromote) {
-          assert(known !== undefined, `member ${memberIdText(id)} to promote is not there`);
+          assert(known !== undefined, `cannot promote member ${memberIdText(id)}: not found`);
           this.#set({ ...known, isLearner: false });
         } else {
           assert(known === undefined, `member ${memberIdText(id)} is there already`);
@@ -203,7 +203,7 @@ export class Members implements MembershipCommands {
         this.#backend.put("members_removed", idKey(id), REMOVED);
         break;
       case ConfChangeUpdateNode:
-        assert(known !== undefined, `member ${memberIdText(id)} to update is not there`);
+        assert(known !== undefined, `cannot update member ${memberIdText(id)}: not found`);
         this.#set({ ...known, peerUrls: contextOf(change).member.peerUrls });
         break;
       default:

@@ -145,7 +145,7 @@ function textOf(node: JsonRecord | undefined, what: string): string {
 
 function idOf(text: string): bigint {
   const id = parseMemberId(text);
-  if (id === undefined) throw new JsonError(`${jsonString(text)} is no member id`);
+  if (id === undefined) throw new JsonError(`${jsonString(text)} is not a valid member ID`);
   return id;
 }
 

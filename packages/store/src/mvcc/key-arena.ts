@@ -179,7 +179,7 @@ export class KeyArena {
 
   #open(sizeBytes: number): number {
     const number = this.#freeSegments.pop() ?? this.#segments.length;
-    assert(number < MAX_SEGMENTS, "the key index holds more key bytes than it can address");
+    assert(number < MAX_SEGMENTS, "the key index exceeds its maximum size");
     this.#segments[number] = new Segment(sizeBytes);
     this.#allocatedBytes += sizeBytes;
     return number;

@@ -212,7 +212,7 @@ export class MvccStore implements HistoryReader {
 
   /** Suspends the open write. Until `resumeWrite`, reads see the state before it. */
   pauseWrite(): void {
-    assert(this.writer.position === 0, "an answer is left unfinished over a pause");
+    assert(this.writer.position === 0, "a write was paused with an unfinished response");
     this.#pausedRevision = this.#writeRevision;
     this.#pausedSub = this.#sub;
     this.#operationsBefore -= this.counters.operationsTotal;

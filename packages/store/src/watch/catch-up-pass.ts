@@ -128,7 +128,7 @@ export class CatchUpPass {
     if (first === share.kept.length) return null;
     let batch = share.batches.get(first);
     if (batch === undefined) {
-      assert(share.encoded !== null, "a batch is wanted before it is prepared");
+      assert(share.encoded !== null, "a batch was requested before it was prepared");
       batch = {
         revision: share.lastRevision,
         headerRevision: this.#headerRevision,

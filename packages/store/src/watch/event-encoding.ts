@@ -110,7 +110,7 @@ export function fragmentEvents(options: {
   let start = 0;
   while (reader.position < events.length) {
     const offset = reader.position;
-    assert(reader.tag() === EVENTS_FIELD, "events of a batch hold another field");
+    assert(reader.tag() === EVENTS_FIELD, "unexpected field among the events of a batch");
     reader.skip(EVENTS_FIELD);
     if (offset > start && reader.position - start >= roomBytes) {
       chunks.push(events.subarray(start, offset));

@@ -186,7 +186,7 @@ export class WatchHub implements RevisionSink {
    */
   watch(options: WatchOptions): Watcher {
     const rejection = watchRefusal(options);
-    assert(rejection === null, `watch that had to be refused: ${rejection}`);
+    assert(rejection === null, `watch should have been rejected: ${rejection}`);
     const { begin, end } = watchedKeys(options.key, options.rangeEnd);
     const flags =
       (options.noPut ? ViewFlag.noPut : 0) |

@@ -44,7 +44,7 @@ export class ServiceManager {
         const status = this.#isAwaitingQuorum ? "\nSTATUS=Waiting for a quorum" : "";
         this.#hasSentStatus = this.#isAwaitingQuorum;
         const error = this.#notify(`EXTEND_TIMEOUT_USEC=${EXTENSION_US}${status}`);
-        if (error !== null) log.warn("failed to ask systemd for more time", { error });
+        if (error !== null) log.warn("failed to extend the systemd timeout", { error });
         wait();
       });
     };
@@ -71,7 +71,7 @@ export class ServiceManager {
   /** Reports that a graceful shutdown has started. */
   stopping(): void {
     const error = this.#notify("STOPPING=1");
-    if (error !== null) this.#ports.log.warn("failed to notify systemd of the stop", { error });
+    if (error !== null) this.#ports.log.warn("failed to notify systemd of shutdown", { error });
   }
 
   #pingWatchdog(intervalMs: number): void {

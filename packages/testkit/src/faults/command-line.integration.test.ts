@@ -236,7 +236,7 @@ const rows: readonly Row[] = [
     args: ["--data-dir=with-proxy", ...free],
     code: 1,
     where: "fatal",
-    text: /^the proxy cannot start$/,
+    text: /^failed to start proxy$/,
   },
   {
     args: ["--data-dir=with-both", ...free],

@@ -142,7 +142,7 @@ test("a start that ended before it founded its member is not taken over by anoth
     assert.deepEqual(error.exit, { code: 1, signal: null }, error.output);
     assert.match(
       String(fatalLine(error.output).error),
-      /cannot found member [0-9a-f]+, as the flags name it, on an empty log that was made for/,
+      /cannot bootstrap member [0-9a-f]+, per the flags, on an empty WAL that was created for/,
     );
     return true;
   });

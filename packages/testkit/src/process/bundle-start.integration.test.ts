@@ -173,7 +173,7 @@ test("stack traces name lines of the sources, also after a part was loaded", { s
   using directory = TemporaryDirectory.create({ name: "places" });
   const file = join(directory.path, "file");
   writeFileSync(file, "");
-  const calls = { off: "log.fatal(failure.message", on: 'log.fatal("the proxy cannot start"' };
+  const calls = { off: "log.fatal(failure.message", on: 'log.fatal("failed to start proxy"' };
   for (const [proxy, call] of Object.entries(calls)) {
     const argv = [
       ...[join(repositoryRoot, "dist", "etcd.cjs"), "--proxy", proxy, "--data-dir", "data"],
