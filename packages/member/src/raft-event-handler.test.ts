@@ -27,11 +27,14 @@ test("a leader starts its leases once in a term, whatever empty entries follow",
     },
     duties: { leading: () => {} },
     failure: { report: assert.fail },
+    appliedLog: { applied: () => {} },
+    failover: { wasElectionEarly: false },
+    waiters: { failOrphaned: () => 0 },
     upkeep: { snapshots: { applied: () => {} } },
   };
   const reactions = new RaftEventHandler(
     parts as unknown as MemberParts,
-    {} as unknown as MemberMetrics,
+    { proposalsFailed: { add: () => {} } } as unknown as MemberMetrics,
   );
   const outcome = {
     requestField: 0,

@@ -48,7 +48,7 @@ function refused(...argv: readonly string[]): string {
 
 test("every flag is accepted with one and two dashes, glued and apart, and by its variable", () => {
   // The flags of etcd, plus --nice and --in-memory.
-  assert.equal(flagNames.length, 122 + 2);
+  assert.equal(flagNames.length, 123 + 2);
   for (const name of flagNames) {
     const text = samples[serverFlags[name].kind];
     const glued = parsed(`--${name}=${text}`);
