@@ -1,5 +1,5 @@
-// An outdated Node.js must be able to parse this file to report that it is outdated, so the file uses
-// no recent syntax.
+// This file avoids recent syntax so that an outdated Node.js can parse it and print the version
+// error.
 
 /** Exits with a one-line message if package.json requires a newer Node.js. */
 exports.checkRuntime = (program) => {

@@ -1,5 +1,5 @@
-// Runs the bundle of a command. In a checkout in which a package was compiled after the bundle, it runs
-// the compiled packages instead.
+// Runs a command's bundle. In a checkout, runs the compiled packages instead if any of them is
+// newer than the bundle.
 
 // By default SIGUSR1 opens the Node.js inspector, to which any local user can connect.
 process.on("SIGUSR1", () => {});
@@ -27,7 +27,7 @@ exports.commands = commands;
 /** Commands that are available only as `kvorum COMMAND`. */
 exports.tools = ["test-server"];
 
-/** @param name - the name in error messages, if it differs from that of the package */
+/** @param name - the name to use in error messages, if it differs from the package name */
 exports.launch = (command, name = command) => {
   const bundle = join(root, "dist", `${command}.cjs`);
   const stale = isStale(bundle);
@@ -42,8 +42,8 @@ exports.launch = (command, name = command) => {
 };
 
 /**
- * Reports a native addon that is missing or needs another C library in one line. A try block would
- * miss the commands that load their addons asynchronously, such as `etcdctl snapshot status`.
+ * Prints a one-line error if a native addon is missing or needs a different C library. A try block
+ * would miss commands that load their addons asynchronously, such as `etcdctl snapshot status`.
  */
 function explainUnavailableAddons(command) {
   process.on("uncaughtExceptionMonitor", (error) => {

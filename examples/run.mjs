@@ -1,10 +1,11 @@
-// What all examples share: a client, the arguments, and Ctrl-C. `node examples/NAME/main.mjs` runs one
-// against localhost:2379, or the endpoints in the variable ETCD.
+// Shared setup for the examples: the client, the arguments, and Ctrl-C handling. `node
+// examples/NAME/main.mjs` runs an example against localhost:2379, or against the endpoints in the
+// ETCD environment variable.
 
 import { fileURLToPath } from "node:url";
 import { Etcd } from "kvorum";
 
-/** Runs `main` where its file is the program, and not an import of the tests. */
+/** Runs `main` if its module is the entry point, but not if a test imported it. */
 export function run(meta, main) {
   if (process.argv[1] !== fileURLToPath(meta.url)) return;
   const etcd = new Etcd((process.env.ETCD ?? "localhost:2379").split(","));

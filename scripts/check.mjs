@@ -1,5 +1,5 @@
-// npm run check: format, lint, type-aware lint, unused files and dependencies, and
-// the house rules. Any finding fails.
+// npm run check: checks formatting, lint, type-aware lint, unused files and dependencies, and the
+// project's own rules. Any finding fails the check.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
@@ -11,8 +11,9 @@ import { folderCircles } from "./import-circles.mjs";
 import { root } from "./setup.mjs";
 
 /**
- * Who may import whom (design, section 2). Imports point down only. `pure` packages import no
- * node: module and touch neither clock nor chance. devOnly names are for tests.
+ * The packages that each package may import (design, section 2). Imports only point to lower
+ * layers. `pure` packages import no node: module and use neither clocks nor randomness. devOnly
+ * names are for tests.
  */
 const layers = {
   base: { pure: true, imports: [] },
@@ -156,9 +157,9 @@ const folderLayers = {
 };
 /** Only tests may import these. */
 const testOnly = new Set(["testkit", "bench", "sim"]);
-/** A folder that is pure though its package is not. */
+/** Folders that are pure although their package is not. */
 const pureFolders = ["http2/src/core", "http2/src/grpc"];
-/** The other way round: the real clock and timers, which a pure file cannot import either. */
+/** An impure folder in a pure package: the real clock and timers. Pure files must not import it. */
 const systemFolder = "base/src/system";
 
 /** The only file that may use undocumented parts of Node.js. It imports only types from Node.js. */
@@ -175,10 +176,13 @@ const bannedInPure = [
   [/\bqueueMicrotask\b/, "queueMicrotask"],
 ];
 
-/** Packages whose waits come from settings: a plain timer fires at once beyond 2^31 ms. */
+/**
+ * Packages with configurable timeouts. They must not use plain timers, which fire immediately if
+ * the delay exceeds 2^31 ms.
+ */
 const timedByPorts = new Set(["http2", "names", "peer", "client", "member", "server"]);
 const timerPort = "base/src/system/index.ts";
-/** What the published package needs beside its bundles stands in the root's manifest. */
+/** The runtime dependencies of the published package, which are listed in the root manifest. */
 const published = dependenciesOf(JSON.parse(readFileSync(join(root, "package.json"), "utf8")));
 
 function dependenciesOf(manifest) {
@@ -197,7 +201,10 @@ function sourceFiles(directory) {
   });
 }
 
-/** Targets of static imports, re-exports and import() calls; strings elsewhere do not count. */
+/**
+ * Returns the specifiers of static imports, re-exports and import() calls. Other strings are
+ * ignored.
+ */
 function importsOf(text) {
   const pattern =
     /^\s*(?:import|export)\b[^"';]*?\bfrom\s*"([^"\n]+)"|^\s*\}\s*from\s*"([^"\n]+)"|^\s*import\s*"([^"\n]+)"|\bimport\(\s*"([^"\n]+)"\s*\)/gm;

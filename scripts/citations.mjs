@@ -1,5 +1,5 @@
-// Citations of the specification in comments: `docs/spec/apply.md 5.3 and 6` must name a page and
-// numbers that stand in it, as headings or in bold.
+// Checks citations of the specification in comments. A citation such as `docs/spec/apply.md 5.3 and
+// 6` must name an existing page, and numbers that appear in it as headings or in bold.
 
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,17 +10,17 @@ const CITATION = new RegExp(
   "g",
 );
 
-/** Numbers of a page's sections and rules. */
+/** Returns the section and rule numbers of a page. */
 function numbersOf(page) {
   const text = readFileSync(page, "utf8");
   const found = new RegExp(String.raw`^#+ (${NUMBER})\.? |\*\*(${NUMBER})\*\*`, "gm");
   return new Set([...text.matchAll(found)].map((match) => match[1] ?? match[2]));
 }
 
-/** Takes comments apart so that a citation may go over the end of a line. */
+/** Joins comment lines, so that a citation can span a line break. */
 const unwrapped = (text) => text.replace(/\n\s*(?:\*|\/\/) ?/g, " ");
 
-/** What is wrong with the citations in one source text. */
+/** Returns a message for each invalid citation in a source file's text. */
 export function citationFindings(root, text) {
   const findings = [];
   for (const [, name, list] of unwrapped(text).matchAll(CITATION)) {

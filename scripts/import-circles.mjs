@@ -3,10 +3,10 @@
 import { dirname, join, relative, sep } from "node:path";
 
 /**
- * Pairs of top folders that import each other both ways, each with one import of either side. Files
- * beside the folders join them and may import any; tests stand outside.
+ * Returns the pairs of top-level folders that import each other, with one example import in each
+ * direction. Tests are ignored, as are top-level files, which may import from any folder.
  * @param {ReadonlyMap<string, readonly string[]>} imports
- * @param {string} source - the package's folder of sources.
+ * @param {string} source - the package's source folder.
  */
 export function folderCircles(imports, source, isTest) {
   const folderOf = (file) => {

@@ -1,5 +1,5 @@
-// What `npm start` and `npm test` do first on a bare checkout: install what the lockfile names,
-// then build. Both steps are skipped or near-instant when there is nothing to do.
+// The first step of `npm start` and `npm test`: installs the dependencies in the lockfile, then
+// builds. Both steps are skipped or near-instant if everything is up to date.
 
 import { spawnSync } from "node:child_process";
 import { existsSync, statSync } from "node:fs";
@@ -21,7 +21,10 @@ export function run(command, args, options = {}) {
   if (result.status !== 0) process.exit(result.status ?? 1);
 }
 
-/** Runs a command in the repository root and returns what it prints. @throws Error with its stderr */
+/**
+ * Runs a command in the repository root and returns its stdout.
+ * @throws Error with the command's stderr if it fails.
+ */
 export function output(command, args, options = {}) {
   const limits = { maxBuffer: 1 << 28, encoding: "utf8" };
   const result = spawnSync(command, args, { cwd: root, ...limits, ...options });
@@ -31,9 +34,9 @@ export function output(command, args, options = {}) {
 }
 
 /**
- * For tests and measurements, which start thousands of processes: Node 20 reads the certificates of
- * NODE_EXTRA_CA_CERTS at each start, and takes several times as long. Tests that need them to reach a
- * registry find their path in KVORUM_REGISTRY_CA_CERTS.
+ * Unsets NODE_EXTRA_CA_CERTS for tests and benchmarks, which start thousands of processes. Node 20
+ * reads those certificates at every startup, which then takes several times as long. The path is
+ * saved in KVORUM_REGISTRY_CA_CERTS for tests that need to reach a registry.
  */
 export function setExtraAuthoritiesAside() {
   const { NODE_EXTRA_CA_CERTS: path } = process.env;
@@ -42,7 +45,9 @@ export function setExtraAuthoritiesAside() {
   delete process.env.NODE_EXTRA_CA_CERTS;
 }
 
-/** @param options.checksTypes - false for a build of sources that are known to be right. */
+/**
+ * @param options.checksTypes - false to skip type checking, for sources that are known to pass it.
+ */
 export function installAndBuild({ checksTypes = true } = {}) {
   const lock = join(root, "package-lock.json");
   const installed = join(root, "node_modules", ".package-lock.json");

@@ -25,10 +25,10 @@ export async function main({ etcd, args: [port = "5353"], print, signal }) {
   socket.close();
 }
 
-/** The first label of the question is the service. */
+/** Returns the service name, which is the first label of the DNS question. */
 const nameOf = (query) => query.toString("latin1", 13, 13 + query[12]);
 
-/** The question again, then an A record for each host: RFC 1035, section 4. */
+/** Builds a response: the question, followed by an A record per host (RFC 1035, section 4). */
 function answer(query, hosts) {
   const question = query.subarray(12, query.indexOf(0, 12) + 5);
   const header = Buffer.from(query.subarray(0, 12));

@@ -1,9 +1,10 @@
-// One of Node's client libraries at work, in a process of its own and loaded as programs load it:
+// Benchmarks one Node.js client library in a separate process, loaded as an application would load
+// it:
 //
 //   node client-program.mjs kvorum|etcd3|grpc-js ENDPOINT MILLISECONDS
 //
-// prints as JSON: startMs (from the import until there is a client), firstResponseMs (from the same
-// moment), getsPerSecond, putsPerSecond, memoryMb.
+// Prints JSON: startMs (from the import until the client is created), firstResponseMs (also from
+// the import), getsPerSecond, putsPerSecond, memoryMb.
 
 import { performance } from "node:perf_hooks";
 
@@ -25,7 +26,7 @@ const libraries = {
       close: () => client.close(),
     };
   },
-  // With the codecs of this project, which is more than its users have.
+  // Uses Kvorum's codecs, an advantage that grpc-js users do not have.
   async "grpc-js"(endpoint) {
     const { Client, credentials } = await import("@grpc/grpc-js");
     const { etcdserverpb: pb } = await import("@kvorum/proto");

@@ -1,5 +1,5 @@
-// node man-pages.mjs FOLDER: writes manual pages for the commands, from the tables that their --help
-// comes from. Needs a build.
+// node man-pages.mjs FOLDER: generates the commands' man pages from the same tables as their --help
+// output. Requires a build.
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -109,7 +109,7 @@ function page(name, summary, lines) {
   return `${[...head, section("NAME"), `${name} \\- ${roff(summary)}`, ...lines].join("\n")}\n`;
 }
 
-/** A table's commands by name, each with its own flags. */
+/** Returns the roff lines for the subcommands of `command`, sorted by name, each with its flags. */
 function commands(command, name) {
   return [...(command.subcommands ?? [])]
     .filter(({ isHidden }) => isHidden !== true)

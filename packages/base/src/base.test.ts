@@ -12,11 +12,11 @@ import {
   utf8ToBytes,
 } from "./index.ts";
 
-test("crc32c() gives the check value of RFC 3720 for the digits 1 to 9", () => {
+test("crc32c() returns the RFC 3720 check value for the digits 1 to 9", () => {
   assert.equal(crc32c(utf8ToBytes("123456789")), 0xe3069283);
 });
 
-test("crc32c() continued over parts equals one pass over the whole, at every split", () => {
+test("crc32c() computed incrementally equals a single pass, at every split point", () => {
   const bytes = new SeededRandom(1).bytes(61);
   const whole = crc32c(bytes);
   for (let i = 0; i <= bytes.length; i++) {
@@ -24,7 +24,7 @@ test("crc32c() continued over parts equals one pass over the whole, at every spl
   }
 });
 
-test("carryCrc32c() tells how checksums differ behind the same bytes, whatever these are", () => {
+test("carryCrc32c() predicts how two checksums differ after the same bytes are appended", () => {
   const random = new SeededRandom(5);
   for (const length of [0, 1, 2, 7, 64, 1000, 4095, 70_000]) {
     const bytes = random.bytes(length);
@@ -44,7 +44,7 @@ test("crc32cRange() equals crc32c() of the same slice for every start and end", 
   }
 });
 
-test("latin1 strings keep every byte and the order of bytes", () => {
+test("latin1 strings preserve every byte and sort in byte order", () => {
   const random = new SeededRandom(2);
   for (let round = 0; round < 200; round++) {
     const a = random.bytes(random.below(6));
@@ -56,14 +56,14 @@ test("latin1 strings keep every byte and the order of bytes", () => {
   }
 });
 
-test("concatBytes() copies, so that a later write to a part does not show", () => {
+test("concatBytes() copies its inputs, so later writes to them do not affect the result", () => {
   const part = new Uint8Array([1, 2]);
   const joined = concatBytes([part, part]);
   part[0] = 9;
   assert.deepEqual([...joined], [1, 2, 1, 2]);
 });
 
-test("SeededRandom repeats its sequence for a seed and differs for another", () => {
+test("SeededRandom yields the same sequence for the same seed and differs across seeds", () => {
   const draw = (seed: number): number[] => {
     const random = new SeededRandom(seed);
     return Array.from({ length: 8 }, () => random.below(1000));

@@ -27,7 +27,7 @@ test("quoteText() keeps printable Unicode and escapes the rest", () => {
   assert.equal(quoteBytes(Uint8Array.of(0xff, 0x41)), '"\\xffA"');
 });
 
-test("unquote() takes both kinds of quotes and refuses what Go refuses", () => {
+test("unquote() accepts double quotes and backquotes, and rejects what Go rejects", () => {
   assert.equal(unquote('"a\\x41\\101\\u00e9\\U0001f600"'), "aAAé\u{1f600}");
   assert.equal(unquote('"\\xff"'), "\udcff");
   assert.equal(unquote("`a\\n`"), "a\\n");

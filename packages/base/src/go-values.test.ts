@@ -20,7 +20,7 @@ function refusal(action: () => unknown): string {
   assert.fail("accepted");
 }
 
-test("parseInt64() takes the whole 64-bit range and nothing beyond", () => {
+test("parseInt64() accepts the full 64-bit range and rejects values outside it", () => {
   assert.equal(parseInt64("9223372036854775807", 10), 9223372036854775807n);
   assert.equal(parseInt64("-9223372036854775808", 10), -9223372036854775808n);
   assert.equal(parseInt64("694d5765fc71500b", 16), 0x694d5765fc71500bn);
@@ -40,7 +40,7 @@ test("parseInt64() takes the whole 64-bit range and nothing beyond", () => {
   }
 });
 
-test("parseInt64() of base 0 follows the prefix and allows underscores", () => {
+test("parseInt64() with base 0 infers the base from the prefix and allows underscores", () => {
   const accepted: [string, bigint][] = [
     ["0", 0n],
     ["0x1F", 31n],
@@ -60,12 +60,12 @@ test("parseInt64() of base 0 follows the prefix and allows underscores", () => {
   }
 });
 
-test("parseInt64() gives up early on more digits than any number has", () => {
+test("parseInt64() fails early on input with too many digits", () => {
   assert.throws(() => parseInt64("9".repeat(100_000), 10), RangeValueError);
   assert.throws(() => parseInt64("x".repeat(1000), 10), /invalid syntax$/);
 });
 
-test("parseUint64() has no sign", () => {
+test("parseUint64() rejects a sign", () => {
   assert.equal(parseUint64("ffffffffffffffff", 16), 2n ** 64n - 1n);
   assert.equal(
     refusal(() => parseUint64("-1", 16)),
@@ -73,7 +73,7 @@ test("parseUint64() has no sign", () => {
   );
 });
 
-test("parseBool() takes Go's words only", () => {
+test("parseBool() accepts only Go's spellings", () => {
   for (const word of ["1", "t", "T", "true", "TRUE", "True"]) assert.equal(parseBool(word), true);
   for (const word of ["0", "f", "F", "false", "FALSE", "False"]) {
     assert.equal(parseBool(word), false);
@@ -84,7 +84,7 @@ test("parseBool() takes Go's words only", () => {
   );
 });
 
-test("parseDuration() takes Go's units and names what is wrong", () => {
+test("parseDuration() accepts Go's units and describes invalid input", () => {
   const accepted: [string, bigint][] = [
     ["0", 0n],
     ["300ms", 300_000_000n],

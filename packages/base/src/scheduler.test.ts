@@ -176,7 +176,7 @@ test("a task that throws is dropped, and the others continue", () => {
   assert.deepEqual(log, ["a"]);
 });
 
-test("WorkQueue keeps its order, repeats unfinished items and survives an error", () => {
+test("WorkQueue preserves order, reruns unfinished items and survives an error", () => {
   const { loop, scheduler, log, task } = fixture();
   const queue = new WorkQueue<Task>(scheduler, "events", (item) => item(0));
   queue.push(task("a", 2, BUDGET_MS));

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatSize } from "./size-text.ts";
 
-test("formatSize() rounds as the recordings do", () => {
+test("formatSize() rounding matches the recorded output", () => {
   const shown: [number, string][] = [
     [0, "0 B"],
     [7, "7 B"],

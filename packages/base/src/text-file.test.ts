@@ -26,8 +26,8 @@ const saved: readonly (readonly [string, Uint8Array])[] = [
 for (const [title, bytes] of saved) {
   test(`decodeTextFile() reads ${title}`, () => assert.equal(decodeTextFile(bytes), text));
 
-  test(`LineReader reads ${title}, however it is cut`, () => {
-    // Without a mark, nothing can be said of a single byte.
+  test(`LineReader reads ${title} with any chunk size`, () => {
+    // Without a BOM, the encoding cannot be detected from a single byte.
     for (let size = title.includes("without") ? 2 : 1; size <= bytes.length; size++) {
       const reader = new LineReader();
       for (let at = 0; at < bytes.length; at += size) reader.push(bytes.subarray(at, at + size));
@@ -41,7 +41,7 @@ for (const [title, bytes] of saved) {
   });
 }
 
-test("decodeTextFile() names the line that is no UTF-8", () => {
+test("decodeTextFile() reports the line that contains invalid UTF-8", () => {
   const bytes = Buffer.from("one\r\ntwo\rname: é\n", "latin1");
   assert.throws(
     () => decodeTextFile(bytes),
@@ -49,7 +49,7 @@ test("decodeTextFile() names the line that is no UTF-8", () => {
   );
 });
 
-test("LineReader gives a line as soon as it is there, and the last one without its end", () => {
+test("LineReader returns each line once it is complete, and an unterminated last line at EOF", () => {
   const reader = new LineReader();
   reader.push(utf8ToBytes("\n"));
   assert.equal(reader.next()?.length, 0);
@@ -61,7 +61,7 @@ test("LineReader gives a line as soon as it is there, and the last one without i
   assert.equal(reader.next(), null);
 });
 
-test("LineReader keeps bytes that are no text", () => {
+test("LineReader preserves non-text bytes", () => {
   const reader = new LineReader();
   reader.push(Uint8Array.of(0x70, 0x80, 0xff, 10));
   assert.deepEqual(reader.next(), Uint8Array.of(0x70, 0x80, 0xff));

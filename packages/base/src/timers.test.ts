@@ -6,7 +6,7 @@ import { FakeTime } from "./testing/index.ts";
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 
-/** As setTimeout(): a delay out of range counts as 1 ms. */
+/** Timers that treat an out-of-range delay as 1 ms, like setTimeout(). */
 function rangedTimers(time: FakeTime): Timers {
   return {
     after: (delayMs, callback) => time.after(delayMs < 2 ** 31 ? delayMs : 1, callback),
@@ -14,7 +14,7 @@ function rangedTimers(time: FakeTime): Timers {
   };
 }
 
-test("unboundedTimers() waits for a year where the machine's timers end after 25 days", () => {
+test("unboundedTimers() waits a year even though system timers are limited to 25 days", () => {
   const time = new FakeTime();
   let calls = 0;
   unboundedTimers(rangedTimers(time)).after(365 * DAY_MS, () => calls++);
@@ -26,7 +26,7 @@ test("unboundedTimers() waits for a year where the machine's timers end after 25
   assert.equal(calls, 1);
 });
 
-test("unboundedTimers() never fires after Infinity, and cancels in any part of a wait", () => {
+test("unboundedTimers() never fires for Infinity and can be cancelled partway through a delay", () => {
   const time = new FakeTime();
   const timers = unboundedTimers(rangedTimers(time));
   const fail = (): void => assert.fail("the timer fired");
@@ -39,7 +39,7 @@ test("unboundedTimers() never fires after Infinity, and cancels in any part of a
   assert.equal(time.waitingCount, 0);
 });
 
-test("setSuspendAwareTimeout() fires after the whole delay where the process runs", () => {
+test("setSuspendAwareTimeout() fires after the full delay if the process is not suspended", () => {
   const time = new FakeTime();
   let firedMs = 0;
   setSuspendAwareTimeout(time, 10_000, () => (firedMs = time.monotonicMs()));
@@ -49,10 +49,10 @@ test("setSuspendAwareTimeout() fires after the whole delay where the process run
   assert.equal(firedMs, 10_000);
 });
 
-test("setSuspendAwareTimeout() does not count a pause of the process", () => {
+test("setSuspendAwareTimeout() excludes time during which the process is suspended", () => {
   const time = new FakeTime();
   let isFired = false;
-  // A pause ends with all timers that are due, once each, before any input is read.
+  // When a process resumes, each overdue timer fires once before any input is read.
   let pausedMs = 0;
   const pausable: Timers = {
     after: (delayMs, callback) => time.after(delayMs + pausedMs, callback),
@@ -71,7 +71,7 @@ test("setSuspendAwareTimeout() does not count a pause of the process", () => {
   deadline.cancel();
 });
 
-test("setSuspendAwareTimeout() cancelled never fires", () => {
+test("setSuspendAwareTimeout() does not fire after it is cancelled", () => {
   const time = new FakeTime();
   const deadline = setSuspendAwareTimeout(time, 1000, () => assert.fail("the deadline fired"));
   time.advance(700);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { withoutUrlPasswords } from "./url-passwords.ts";
 
-test("withoutUrlPasswords() hides each password, in URLs that cannot be read too", () => {
+test("withoutUrlPasswords() redacts every password, even in malformed URLs", () => {
   const shown = {
     "http://joe:secret@host:1/a": "http://joe:***@host:1/a",
     "--discovery=http://joe:sec/r:e?t@@host/a": "--discovery=http://joe:***@host/a",

@@ -8,7 +8,7 @@ import {
   parseVersion,
 } from "./version.ts";
 
-test("parseVersion wants major, minor and patch", () => {
+test("parseVersion requires major, minor and patch", () => {
   assert.deepEqual(parseVersion("3.4.23"), { major: 3, minor: 4 });
   assert.deepEqual(parseVersion("3.8.0-alpha.0+git"), { major: 3, minor: 8 });
   for (const text of ["", "3", "3.4", "3.4.x", "v3.4.1", "3.4.1.2", "3.4.1 ", "9999999999.0.0"]) {
@@ -19,7 +19,7 @@ test("parseVersion wants major, minor and patch", () => {
   assert.equal(compareVersions({ major: 3, minor: 1 }, { major: 3, minor: 1 }), 0);
 });
 
-test("isNewerVersion() looks at major and minor, and says no of what is no version", () => {
+test("isNewerVersion() compares major and minor, and returns false for invalid versions", () => {
   for (const [text, other, isNewer] of [
     ["3.10.0", "3.9.5", true],
     ["4.0.0", "3.9.0", true],
@@ -32,7 +32,7 @@ test("isNewerVersion() looks at major and minor, and says no of what is no versi
   }
 });
 
-test("isOneMinorBelow() holds for neighbours of one major version", () => {
+test("isOneMinorBelow() is true for adjacent minor versions of the same major version", () => {
   const at = (major: number, minor: number) => ({ major, minor });
   assert.equal(isOneMinorBelow(at(3, 6), at(3, 7)), true);
   assert.equal(isOneMinorBelow(at(3, 7), at(3, 7)), false);

@@ -1,7 +1,7 @@
 /**
- * The cases of the comparison, in the order in which they run: reads on a store that was filled
- * and restarted, then writes, then the fan-out of watches. Reads come first because etcd 3.4 is
- * several times slower right after many puts (a defect that no comparison should profit from).
+ * The benchmark cases in execution order: reads on a prefilled and restarted store, then writes,
+ * then watch fan-out. Reads run first because etcd 3.4 is several times slower right after many
+ * puts, a defect that would skew the comparison.
  */
 
 import type { UnaryOperation } from "./load-plan.ts";
@@ -26,7 +26,7 @@ export interface WatchCase extends CaseBase {
   readonly watchersPerStream: number;
 }
 
-/** The same request again and again, sent by nghttp2's h2load. */
+/** A case in which nghttp2's h2load sends the same request repeatedly. */
 export interface H2loadCase extends CaseBase {
   readonly kind: "h2load";
   readonly operation: UnaryOperation;
@@ -80,7 +80,7 @@ export const writeCases: readonly BenchCase[] = [
   { kind: "watch", name: "watch 1000x1", connections: 1000, watchersPerStream: 1 },
 ];
 
-/** Only on demand (--h2load): a second opinion on the load generator. */
+/** Read cases that cross-check the load generator. They run only with --h2load. */
 export const h2loadReadCases: readonly BenchCase[] = [
   h2loadCase("range", 100, 10),
   h2loadCase("range", 1000, 1),
@@ -107,7 +107,7 @@ function clusterCases(
   return roles.map((role) => ({ role, load: { ...load, name: `cluster ${load.name} ${role}` } }));
 }
 
-/** As for one member, reads come before writes. */
+/** Cluster read cases. As with a single member, they run before the writes. */
 export const clusterReadCases: readonly ClusterCase[] = [
   ...clusterCases(unaryCase("range", 100, 10)),
   ...clusterCases(unaryCase("range", 1000, 1)),
@@ -120,7 +120,7 @@ export const clusterWriteCases: readonly ClusterCase[] = [
   ...clusterCases(unaryCase("put", 1, 1)),
 ];
 
-/** Only on demand (--h2load), as for one member. */
+/** Cluster cases that run only with --h2load. */
 export const h2loadClusterCases: {
   readonly reads: readonly ClusterCase[];
   readonly writes: readonly ClusterCase[];
@@ -129,20 +129,25 @@ export const h2loadClusterCases: {
   writes: h2loadWriteCases.flatMap((one) => clusterCases(one as H2loadCase)),
 };
 
-/** A member that missed many entries; handled apart from the load cases. */
+/**
+ * A case in which a member catches up on many missed entries. Runs separately from the load cases.
+ */
 export interface CatchUpCase {
   readonly name: string;
-  /** Of all members, beyond the common ones: they decide between log and snapshot. */
+  /** Extra flags for all members. They determine whether catch-up uses the log or a snapshot. */
   readonly flags: readonly string[];
 }
 
 export const catchUpCases: readonly CatchUpCase[] = [
-  // With either server's default the log no longer holds so many entries: a snapshot is sent.
+  // With default settings neither server retains this many log entries, so it sends a snapshot.
   { name: "cluster catch-up by snapshot", flags: [] },
   { name: "cluster catch-up by log", flags: ["--snapshot-count", "10000000"] },
 ];
 
-/** Memory and start time of a large store; handled apart from the load cases. */
+/**
+ * The case that measures memory and startup time with a large store. Runs separately from the load
+ * cases.
+ */
 export const MEMORY_CASE = "memory";
 
 /** CPU time per request, compared with the previous release. */

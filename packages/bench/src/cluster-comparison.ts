@@ -1,10 +1,10 @@
 /**
- * The cases with three members on this machine: one cluster of each program, one cluster at a time,
- * filled, restarted and then loaded through its leader and through a follower. The CPU of all three
- * members counts.
+ * Benchmarks three-member clusters on this host, one cluster per server and one at a time. Each
+ * cluster is filled, restarted, and then loaded through its leader and through a follower. CPU time
+ * is summed over all three members.
  *
- * Catch-up is a measurement of its own: one member is down while entries are written; the time runs
- * from its start until it has applied what the leader has.
+ * Catch-up is measured separately. One member is stopped while entries are written, and is then
+ * timed from its restart until it has applied all of the leader's entries.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
@@ -33,11 +33,11 @@ export interface CatchUpMeasurement {
   readonly server: string;
   readonly caseName: string;
   readonly round: number;
-  /** Which the member missed; each is one put. */
+  /** Number of entries that the member missed. Each entry is one put. */
   readonly entries: number;
-  /** From the member's start until it has the leader's revision. */
+  /** Time from the member's restart until it reaches the leader's revision. */
   readonly elapsedMs: number;
-  /** Of the load that the member missed: puts through the leader, with two members up. */
+  /** Put rate through the leader while the member was down and the other two were up. */
   readonly writesPerSecond: number;
 }
 
@@ -151,7 +151,7 @@ async function measureCatchUp(
       });
     }
     const elapsedMs = performance.now() - startedAtMs;
-    // Quick and wrong does not count.
+    // The timing is valid only if the members agree.
     await cluster.agreement(60_000);
     options.log(
       `${command.label} ${catchUpCase.name} round ${round + 1}: ${entries} entries in ` +
@@ -191,7 +191,7 @@ async function revisionOf(member: ClusterMember): Promise<number> {
     const status: etcdserverpb.StatusResponse = await member.status(10_000);
     return status.header?.revision ?? 0;
   } catch (error) {
-    if (member.pid !== null) return 0; // Busy with what it takes in; the caller's limit decides.
+    if (member.pid !== null) return 0; // A live member may just be busy catching up, which the caller's timeout handles.
     throw new LoadError(`${member.label} died\n${member.output.slice(-3000)}`, { cause: error });
   }
 }

@@ -24,7 +24,7 @@ import { renderTables } from "./report/tables.ts";
 
 const servers = [kvorumServer(), referenceServer()].filter((one) => one !== null);
 
-test("every case runs with tiny parameters on the servers of this machine", {
+test("every case runs with tiny parameters on the installed servers", {
   skip: servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false,
 }, async () => {
   const h2load = findProgram("h2load");
@@ -89,7 +89,7 @@ const clusterServers = (["kvorum", "go"] as const)
   .map(clusterProgram)
   .filter((program) => typeof program !== "string");
 
-test("every cluster case runs with tiny parameters on the servers of this machine", {
+test("every cluster case runs with tiny parameters on the installed servers", {
   skip: clusterServers.length === 0 ? "neither Kvorum nor etcd runs a cluster here" : false,
 }, async () => {
   const tiny = <T extends { load: { connections: number } }>(cases: readonly T[]): T[] =>

@@ -1,8 +1,8 @@
 /**
- * Runs the cases against several servers in turn: one member at a time, all on the same disk with
- * the same flags. Each server's store is filled by transactions and the member restarted before
- * anything is measured. Rounds alternate the order of the servers, so that a slow minute of the
- * machine does not always hit the same one.
+ * Runs the cases against several servers, one member at a time, on the same disk with the same
+ * flags. Before measuring, it fills each store with transactions and restarts the member. The
+ * server order alternates between rounds so that a temporary slowdown of the host does not always
+ * hit the same server.
  */
 
 import { type MemberOptions, MemberProcess, type ServerCommand } from "@kvorum/testkit";
@@ -18,11 +18,11 @@ export interface ComparisonOptions extends CaseOptions {
   readonly readCases: readonly BenchCase[];
   readonly writeCases: readonly BenchCase[];
   readonly rounds: number;
-  /** Where the data directories go: the disk that is measured. */
+  /** Parent of the data directories. It determines which disk is measured. */
   readonly directory: string | null;
 }
 
-/** How a case is run, whatever it runs against. */
+/** Options for running a case, independent of the target. */
 export interface CaseOptions {
   readonly warmUpMs: number;
   readonly durationMs: number;
@@ -40,7 +40,7 @@ export interface Measurement {
   readonly caseName: string;
   readonly round: number;
   readonly load: LoadResult;
-  /** CPU of the member for each counted request or event, user and system, warm-up left out. */
+  /** The member's CPU time (user and system) per counted request or event, excluding warm-up. */
   readonly serverCpuUs: number;
 }
 
@@ -54,7 +54,7 @@ export interface MemoryMeasurement {
   readonly startMs: number;
 }
 
-/** Flags beyond those of the harness; the same for every server. */
+/** Flags added to the harness defaults, identical for every server. */
 export const benchFlags: readonly string[] = ["--quota-backend-bytes", "8589934592"];
 
 const KEY_BYTES = 16;
@@ -65,14 +65,18 @@ const PAGE_KEYS = 100;
 const SPARE_FILES = 100;
 const SETTLE_MS = 2000;
 
-/** What a case runs against: one member, or one member of a cluster that is measured as a whole. */
+/**
+ * The target of a case: a single member, or one member of a cluster that is measured as a whole.
+ */
 export interface LoadTarget {
-  /** The server's label, as in the tables. */
+  /** The server's label in the result tables. */
   readonly label: string;
   readonly clientPort: number;
-  /** Of every process whose CPU counts; null for one that has ended. */
+  /**
+   * PIDs of all processes whose CPU time is measured. An entry is null if the process has exited.
+   */
   readonly pids: readonly (number | null)[];
-  /** What the processes printed. */
+  /** Output of the processes. */
   readonly output: string;
 }
 
@@ -113,7 +117,10 @@ export async function compareMemory(options: {
   readonly servers: readonly ServerCommand[];
   readonly keysCount: number;
   readonly valueBytes: number;
-  /** After filling, a member may still commit or collect garbage; default 2 s. */
+  /**
+   * Delay before measuring, since a member may still be committing or collecting garbage. Default:
+   * 2 s.
+   */
   readonly settleMs?: number;
   readonly seed: number;
   readonly directory: string | null;
@@ -143,7 +150,10 @@ export async function compareMemory(options: {
   return results;
 }
 
-/** Runs one case; null when this machine cannot. @throws LoadError */
+/**
+ * Runs one case. Returns null if this host cannot run it.
+ * @throws LoadError
+ */
 export async function measureCase(
   target: LoadTarget,
   benchCase: BenchCase,
@@ -192,7 +202,10 @@ function livePids(target: LoadTarget): number[] {
   return target.pids.filter((pid) => pid !== null);
 }
 
-/** A single caller sends little: until a member that has just started is at its speed, 6 s pass. */
+/**
+ * Warm-up multiplier for a single caller. At such a low request rate, a newly started member needs
+ * 6 s to reach full speed.
+ */
 const LONE_CALLER_FACTOR = 6;
 
 function warmUpMsOf(benchCase: BenchCase, options: CaseOptions): number {
@@ -257,7 +270,7 @@ function prefill(
   return prefillPlan(member.clientPort, options);
 }
 
-/** Every key once, in transactions, over few connections. */
+/** Returns a plan that writes every key once, in transactions over a few connections. */
 export function prefillPlan(
   port: number,
   options: { seed: number; keyBytes?: number; keysCount: number; valueBytes: number },

@@ -18,7 +18,10 @@ import type { LoadResult, UnaryPlan } from "./load-plan.ts";
 import { LoadError } from "./load-run.ts";
 import { RequestBody } from "./request-bodies.ts";
 
-/** Runs a unary plan with h2load on the path of the program. @throws LoadError */
+/**
+ * Runs a unary plan with the h2load executable at `program`.
+ * @throws LoadError
+ */
 export async function runH2load(program: string, plan: UnaryPlan): Promise<LoadResult> {
   const path = plan.operation === "put" ? "/etcdserverpb.KV/Put" : "/etcdserverpb.KV/Range";
   const body = RequestBody.of(plan.operation, plan, {
@@ -56,7 +59,7 @@ export async function runH2load(program: string, plan: UnaryPlan): Promise<LoadR
   }
 }
 
-/** h2load takes whole seconds, at least one. */
+/** Rounds to whole seconds, at least one, as h2load requires. */
 export function wholeSeconds(ms: number): number {
   return Math.max(1, Math.round(ms / 1000));
 }
@@ -68,11 +71,11 @@ async function revisionAfterOne(port: number, path: string, request: Uint8Array)
   if (reply.status !== 0 || reply.body === null) {
     throw new LoadError(`grpc-status ${reply.status}: ${reply.message}`);
   }
-  // The header is the first field of either response.
+  // The header is the first field of both PutResponse and RangeResponse.
   return etcdserverpb.decodePutResponse(reply.body).header?.revision ?? 0;
 }
 
-/** Parses what h2load prints, and its log of `start, status, microseconds` lines. */
+/** Parses h2load's output and its log of `start, status, microseconds` lines. */
 export function summarize(output: string, log: string): LoadResult {
   const finished = /finished in ([\d.]+)(ms|s|us), ([\d.]+) req\/s/.exec(output);
   const requests = /(\d+) succeeded, (\d+) failed, (\d+) errored, (\d+) timeout/.exec(output);

@@ -1,4 +1,4 @@
-/** Measurements of members; nothing else imports this package. */
+/** Benchmarks for members. No other package imports this one. */
 export { LatencyHistogram } from "./latency-histogram.ts";
 export type {
   LoadPlan,

@@ -1,12 +1,14 @@
 /**
- * Counts of latencies in buckets that grow with the value, after the idea of HdrHistogram: 128
- * buckets for each doubling, so a percentile is exact to better than 1 %. Recording is one
- * increment; nothing is allocated.
+ * A latency histogram in the style of HdrHistogram. It has 128 buckets per power of two, so
+ * percentiles are accurate to within 1%. Recording a value increments one bucket and allocates
+ * nothing.
  */
 
 const SUB_BUCKETS = 128;
 const SUB_BITS = 7;
-/** Values are microseconds below 2^32 (71 minutes); larger ones count as that. */
+/**
+ * Largest recordable value, just under 2^32 microseconds (71 minutes). Larger values are clamped.
+ */
 const MAX_VALUE_US = 0xffff_ffff;
 const BUCKETS = (32 - SUB_BITS + 1) * SUB_BUCKETS;
 
@@ -16,7 +18,7 @@ export class LatencyHistogram {
   #maxUs = 0;
   #sumUs = 0;
 
-  /** @param latencyUs - microseconds, not negative; fractions are cut off. */
+  /** @param latencyUs - non-negative latency in microseconds; fractions are truncated. */
   record(latencyUs: number): void {
     const value = latencyUs > MAX_VALUE_US ? MAX_VALUE_US : latencyUs < 0 ? 0 : latencyUs >>> 0;
     const place = placeOf(value);
@@ -38,7 +40,9 @@ export class LatencyHistogram {
     return this.#total === 0 ? 0 : this.#sumUs / this.#total;
   }
 
-  /** The smallest value that at least `share` (0 < share <= 1) of the values do not exceed. */
+  /**
+   * Returns the smallest value that is >= at least `share` (0 < share <= 1) of the recorded values.
+   */
   percentileUs(share: number): number {
     if (this.#total === 0) return 0;
     const wanted = Math.ceil(share * this.#total);

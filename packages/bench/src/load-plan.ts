@@ -1,14 +1,15 @@
 /**
- * What a load process does and what it reports: plain JSON, so that it crosses a process border.
+ * Plans and results of a load process. They are plain JSON so that they can be passed between
+ * processes.
  */
 
 export type UnaryOperation = "put" | "range" | "serializable-range" | "page";
 
 interface LoadTarget {
   readonly port: number;
-  /** Same seed, same keys in the same order on each connection. */
+  /** The same seed yields the same key sequence on each connection. */
   readonly seed: number;
-  /** Keys are `prefix` and a zero-padded number, `keyBytes` in all. */
+  /** Each key is this prefix followed by a zero-padded number, `keyBytes` long in total. */
   readonly keyPrefix: string;
   readonly keyBytes: number;
   readonly keysCount: number;
@@ -17,7 +18,7 @@ interface LoadTarget {
   readonly serverPids?: readonly number[];
 }
 
-/** A closed loop: each stream sends its next request when the reply has come. */
+/** A closed-loop load: each stream sends its next request once the previous response arrives. */
 export interface UnaryPlan extends LoadTarget {
   readonly kind: "unary";
   readonly operation: UnaryOperation;
@@ -28,9 +29,9 @@ export interface UnaryPlan extends LoadTarget {
   readonly durationMs: number;
   /** The measurement continues until there are this many responses; 1 by default. */
   readonly minReplies?: number;
-  /** Keys on a page; only for "page". */
+  /** Keys per page. Used only by the "page" operation. */
   readonly pageKeys: number;
-  /** False sends headers as literals, without HPACK's dynamic table. */
+  /** If false, headers are sent as literals, without HPACK's dynamic table. */
   readonly indexing: boolean;
 }
 
@@ -39,11 +40,14 @@ export interface PrefillPlan extends LoadTarget {
   readonly kind: "prefill";
   readonly connections: number;
   readonly streams: number;
-  /** At most 128, the servers' default limit. */
+  /** Puts per transaction. At most 128, the servers' default limit. */
   readonly txnPuts: number;
 }
 
-/** Watchers on one prefix, then puts below it; ends when every watcher has every event. */
+/**
+ * Opens watchers on one prefix and then writes under it. Finishes when every watcher has received
+ * every event.
+ */
 export interface WatchPlan extends LoadTarget {
   readonly kind: "watch";
   readonly connections: number;
@@ -57,7 +61,7 @@ export interface WatchPlan extends LoadTarget {
 export type LoadPlan = UnaryPlan | PrefillPlan | WatchPlan;
 
 export interface LoadResult {
-  /** Requests, or events for a watch plan, inside the measured time. */
+  /** Number of requests (or events, for a watch plan) in the measured interval. */
   readonly count: number;
   readonly elapsedMs: number;
   readonly perSecond: number;
@@ -67,7 +71,7 @@ export interface LoadResult {
   readonly maxUs: number;
   readonly meanUs: number;
   readonly replyBytes: number;
-  /** CPU of the load process itself for each counted request, user and system. */
+  /** The load process's CPU time (user and system) per counted request. */
   readonly clientCpuUs: number;
   /** The same for `serverPids`, during the measured time only. Absent without them. */
   readonly serverCpuUs?: number;

@@ -1,7 +1,7 @@
 /**
- * A load plan in a process of its own, so that the client's work never runs inside the server or
- * the orchestrating process. The plan comes as the only argument, the result leaves on standard
- * output, both as JSON; a failed run prints its reason on standard error and exits with 1.
+ * Runs a load plan in a separate process, so that client work never runs in the server or the
+ * orchestrator. The plan is the only argument and the result is written to stdout, both as JSON. A
+ * failed run prints the error to stderr and exits with code 1.
  */
 
 import { execFile } from "node:child_process";
@@ -11,7 +11,10 @@ import { LoadError, runLoad } from "./load-run.ts";
 
 const ownPath = fileURLToPath(import.meta.url);
 
-/** Runs the plan in a child process. @throws LoadError with the child's reason. */
+/**
+ * Runs the plan in a child process.
+ * @throws LoadError with the child's error message
+ */
 export function runLoadProcess(plan: LoadPlan): Promise<LoadResult> {
   return new Promise((resolve, reject) => {
     execFile(process.execPath, [ownPath, JSON.stringify(plan)], (error, stdout, stderr) => {

@@ -7,7 +7,7 @@ import { LoadError, runLoad } from "./load-run.ts";
 
 type Responder = (count: number) => { status: number; body: Uint8Array } | null;
 
-/** A server of gRPC replies on Node's own HTTP/2; null resets the stream. */
+/** Runs a gRPC server built on node:http2. If `respond` returns null, the stream is reset. */
 async function withServer(
   respond: Responder,
   body: (port: number) => Promise<void>,
@@ -57,7 +57,7 @@ function plan(port: number, operation: UnaryPlan["operation"]): UnaryPlan {
     connections: 3,
     streams: 4,
     warmUpMs: 0,
-    // Replies end the run, not time.
+    // The run length is determined by minReplies, not by the duration.
     durationMs: 1,
     minReplies: 50,
     pageKeys: 10,
@@ -67,7 +67,7 @@ function plan(port: number, operation: UnaryPlan["operation"]): UnaryPlan {
 
 const putReply = etcdserverpb.encodePutResponse({ header: { revision: 7 } });
 
-test("runLoad() counts replies and their times", async () => {
+test("runLoad() counts responses and records their latencies", async () => {
   await withServer(
     () => ({ status: 0, body: putReply }),
     async (port) => {
@@ -79,7 +79,7 @@ test("runLoad() counts replies and their times", async () => {
   );
 });
 
-test("runLoad() fails the whole run when one reply is refused", async () => {
+test("runLoad() fails the whole run if one request is rejected", async () => {
   await withServer(
     (count) => ({ status: count === 20 ? 8 : 0, body: putReply }),
     async (port) => {
@@ -92,7 +92,7 @@ test("runLoad() fails the whole run when one reply is refused", async () => {
   );
 });
 
-test("runLoad() fails when a read comes back without its value", async () => {
+test("runLoad() fails if a read returns no value", async () => {
   await withServer(
     () => ({ status: 0, body: etcdserverpb.encodeRangeResponse({ header: { revision: 7 } }) }),
     async (port) => {

@@ -18,7 +18,7 @@ export class LoadError extends Error {
 }
 
 const READ_BUFFER_BYTES = 256 * 1024;
-/** Replies are awaited this long after the end of the measured time. */
+/** How long to wait for outstanding responses after the measured interval. */
 const DRAIN_LIMIT_MS = 30_000;
 const CONNECT_BATCH = 50;
 
@@ -64,7 +64,7 @@ function closeAll(connections: readonly RawConnection[]): void {
   for (const connection of connections) connection.destroy();
 }
 
-/** What all streams of a closed loop share. */
+/** State shared by all streams of a closed-loop load. */
 class LoopState {
   readonly histogram = new LatencyHistogram();
   readonly minReplyBytes: number;
@@ -262,7 +262,11 @@ async function runPrefill(plan: PrefillPlan): Promise<LoadResult> {
   }
 }
 
-/** One call. @returns the size of its reply. @throws LoadError unless OK. */
+/**
+ * Makes a single unary call.
+ * @returns the response size in bytes
+ * @throws LoadError if the status is not OK
+ */
 function one(connection: RawConnection, template: CallTemplate, body: Uint8Array): Promise<number> {
   return new Promise((resolve, reject) => {
     let bytesCount = 0;
@@ -278,7 +282,10 @@ function one(connection: RawConnection, template: CallTemplate, body: Uint8Array
   });
 }
 
-/** Counts the events of one watch stream and times them by the number in their keys. */
+/**
+ * Counts the events of one watch stream and measures their latency, matching each to its put by the
+ * number in the key.
+ */
 class WatchSlot implements CallSink, WatchEvents {
   readonly #state: WatchState;
   readonly #summary: WatchSummary = { created: false, canceled: false };
@@ -345,7 +352,10 @@ class WatchState {
     else if (this.events >= this.expectedEvents) this.onProgress?.();
   }
 
-  /** Resolves when `condition` holds. @throws LoadError on failure or when the time runs out. */
+  /**
+   * Resolves once `condition` holds.
+   * @throws LoadError on failure or timeout
+   */
   async until(condition: () => boolean, what: string): Promise<void> {
     await new Promise<void>((resolve, reject) => {
       const timer = setTimeout(

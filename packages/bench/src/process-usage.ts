@@ -1,17 +1,20 @@
-/** Memory and CPU of a running process, from /proc. Linux only: null elsewhere. */
+/**
+ * Reads the memory and CPU usage of a running process from /proc. Returns null on systems other
+ * than Linux.
+ */
 
 import { readFileSync } from "node:fs";
 
 export interface ProcessUsage {
-  /** All resident pages, those of mapped files included. */
+  /** Resident set size, including memory-mapped files. */
   readonly residentBytes: number;
-  /** Resident pages that no file backs: what the kernel cannot drop. */
+  /** Anonymous resident memory, which is not file-backed and which the kernel cannot drop. */
   readonly anonymousBytes: number;
-  /** User and system time since the start. */
+  /** User and system CPU time since the process started. */
   readonly cpuMs: number;
 }
 
-/** Clock ticks of /proc are a hundredth of a second on every Linux that Node runs on. */
+/** A /proc clock tick is 10 ms on every Linux system that Node.js supports. */
 const TICK_MS = 10;
 
 export function processUsage(pid: number): ProcessUsage | null {
@@ -23,7 +26,7 @@ export function processUsage(pid: number): ProcessUsage | null {
   } catch {
     return null;
   }
-  // The command name is in parentheses and may hold spaces; the fields after it are fixed.
+  // The parenthesized command name may contain spaces. The fields after it have fixed positions.
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return {
     residentBytes: kibibytes(status, "VmRSS"),
@@ -36,7 +39,7 @@ export function totalCpuMs(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + (processUsage(pid)?.cpuMs ?? 0), 0);
 }
 
-/** How many files this process and its children may open. */
+/** Returns the open-file limit of this process and its children. */
 export function openFilesLimit(): number {
   try {
     const limits = readFileSync("/proc/self/limits", "latin1");

@@ -6,7 +6,7 @@ import { keyOf, prefillTxn, RequestBody } from "./request-bodies.ts";
 
 const shape = { keyPrefix: "bench/", keyBytes: 16 };
 
-test("setKey() and setValueMark() patch a put into what the encoder would have made", () => {
+test("setKey() and setValueMark() patch a put to match the encoder's output", () => {
   const body = RequestBody.put(shape, 256, new SeededRandom(3));
   const first = etcdserverpb.decodePutRequest(body.bytes.slice());
   for (const number of [0, 7, 99_999, 1_234_567_890, 5]) {
@@ -33,7 +33,7 @@ test("setKey() patches ranges and pages", () => {
   );
 });
 
-test("prefillTxn() puts each key of its part once", () => {
+test("prefillTxn() puts each key in its range once", () => {
   const bytes = prefillTxn(shape, {
     first: 10,
     count: 5,
@@ -48,6 +48,6 @@ test("prefillTxn() puts each key of its part once", () => {
   assert.ok(txn.success.every((op) => op.requestPut?.value.length === 9));
 });
 
-test("keyOf() refuses a number that does not fit", () => {
+test("keyOf() rejects a number that does not fit", () => {
   assert.throws(() => keyOf({ keyPrefix: "abc", keyBytes: 5 }, 100), /does not fit/);
 });

@@ -1,6 +1,6 @@
 /**
- * Request messages made once and patched for each use: only the digits of the key (and a few
- * bytes of the value) differ between two requests, so the encoding stays as it is.
+ * Request messages that are encoded once and patched in place for each call. Requests differ only
+ * in the digits of the key and a few bytes of the value, so they need no re-encoding.
  */
 
 import { assert, type SeededRandom } from "@kvorum/base";
@@ -14,7 +14,7 @@ export interface KeyShape {
   readonly keysCount?: number;
 }
 
-/** The key with this number: prefix and zero-padded decimal digits. */
+/** Returns the key for `number`: the prefix followed by zero-padded decimal digits. */
 export function keyOf(shape: KeyShape, number: number): Uint8Array {
   const digits = shape.keyBytes - shape.keyPrefix.length;
   const text = String(number);
@@ -26,12 +26,12 @@ function endOf(shape: KeyShape): Uint8Array {
   return shape.keysCount === undefined ? Uint8Array.of(0) : keyOf(shape, shape.keysCount);
 }
 
-/** One request of a kind, with the key's place known. */
+/** An encoded request whose key is at a known offset. */
 export class RequestBody {
   readonly bytes: Uint8Array;
   readonly #digitsEnd: number;
   readonly #digits: number;
-  /** Where a put's value starts; -1 without a value. */
+  /** Offset of a put's value, or -1 if there is no value. */
   readonly #valueStart: number;
 
   private constructor(bytes: Uint8Array, shape: KeyShape, valueBytes: number) {
@@ -86,7 +86,7 @@ export class RequestBody {
     while (at > first) bytes[--at] = 48;
   }
 
-  /** Makes the value differ from the last one. */
+  /** Writes `mark` into the value so that it differs from the previous request's. */
   setValueMark(mark: number): void {
     const at = this.#valueStart;
     if (at < 0) return;
@@ -114,7 +114,7 @@ export function prefillTxn(
   return etcdserverpb.encodeTxnRequest({ success });
 }
 
-/** Random bytes, four for each draw. */
+/** Returns random bytes, using one 32-bit random number per four bytes. */
 function randomValue(random: SeededRandom, length: number): Uint8Array {
   const bytes = new Uint8Array(length);
   const whole = length - (length % 4);

@@ -45,7 +45,7 @@ test("walkWatchResponse() reports created and canceled", () => {
   assert.equal(walk(canceled).canceled, true);
 });
 
-test("walkWatchResponse() refuses cut-off bytes", () => {
+test("walkWatchResponse() rejects truncated input", () => {
   const bytes = etcdserverpb.encodeWatchResponse({ events: [{ kv: { key: Buffer.from("abc") } }] });
   assert.throws(() => walk(bytes.subarray(0, bytes.length - 1)), /cut off/);
 });

@@ -4,7 +4,7 @@
  */
 
 export interface WatchEvents {
-  /** The key of one event is the bytes `start..end`. */
+  /** Called for each event. Its key is `bytes[start..end]`. */
   event(bytes: Uint8Array, start: number, end: number): void;
 }
 
@@ -15,7 +15,7 @@ export interface WatchSummary {
 
 const HEADER_BYTES_LIMIT = 5;
 
-/** Reads the bytes `start..end`, telling `events` of each event in order. */
+/** Parses `bytes[start..end]` and calls `events.event()` for each event in order. */
 export function walkWatchResponse(
   bytes: Uint8Array,
   start: number,

@@ -1,4 +1,4 @@
-/** Reads of a client whose members are slow, refuse, or say nothing. */
+/** Tests reads against members that are slow, reject requests, or do not respond. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,14 +15,14 @@ const noLeader = new CallFailure({ status, message, isSent: true });
 const late = new CallFailure({ status: 4, message: "context deadline exceeded", isSent: true });
 
 interface Behaviour {
-  /** Null: never. */
+  /** Response delay, or null to never respond. */
   responseMs: number | null;
   refusal?: CallFailure | null;
-  /** How often bytes come while the call is open. */
+  /** Interval at which bytes arrive while the call is open. */
   bytesEveryMs?: number;
 }
 
-/** Both are connected, and the next call goes to the first one. */
+/** Sets up a client that is connected to two members and sends its next call to the first. */
 async function members(first: Behaviour, second: Behaviour) {
   const time = new FakeTime();
   const behaviours = new Map<string, Behaviour>([
@@ -65,7 +65,7 @@ async function members(first: Behaviour, second: Behaviour) {
   return { time, asked, read, behaviours };
 }
 
-test("a slow answer counts though another member refuses meanwhile", async () => {
+test("a slow response is used even if another member rejects the read first", async () => {
   const { time, asked, read, behaviours } = await members(
     { responseMs: 2_500 },
     { responseMs: 0, refusal: noLeader },
@@ -74,14 +74,14 @@ test("a slow answer counts though another member refuses meanwhile", async () =>
   await time.advanceSettled(2_500);
   assert.equal(await response, 1);
   assert.deepEqual([asked[0], asked[1]], ["a:1", "b:1"]);
-  // The slow member still has its turn.
+  // The slow member is still in the round-robin rotation.
   behaviours.set("a:1", { responseMs: 0 }).set("b:1", { responseMs: 0 });
   asked.length = 0;
   for (let i = 0; i < 4; i++) await read();
   assert.equal(asked.filter((one) => one === "a:1").length, 2);
 });
 
-test("a read goes on when the other member has a leader again and the first one is dead", async () => {
+test("a read succeeds once the second member regains a leader while the first is dead", async () => {
   const { time, read, behaviours } = await members(
     { responseMs: null },
     { responseMs: 0, refusal: noLeader },
@@ -100,7 +100,7 @@ test("a read fails when both members have failed", async () => {
   await failed;
 });
 
-test("a large answer on its way is not asked for twice", async () => {
+test("a read is not hedged while a large response is still arriving", async () => {
   const { time, asked, read } = await members(
     { responseMs: 4_000, bytesEveryMs: 100 },
     { responseMs: 0 },
@@ -111,7 +111,7 @@ test("a large answer on its way is not asked for twice", async () => {
   assert.deepEqual(asked, ["a:1"]);
 });
 
-test("a caller's tiny deadline says nothing about a member", async () => {
+test("a very short caller deadline does not mark a member as unresponsive", async () => {
   const { time, asked, read, behaviours } = await members({ responseMs: 20 }, { responseMs: 20 });
   const failed = assert.rejects(read(5), { code: "ContextDeadlineExceeded" });
   await time.advanceSettled(5);

@@ -20,7 +20,7 @@ const known = (code: keyof typeof errorTable) =>
 const putResponse = pb.encodePutResponse({ header: { revision: 7 } });
 const rangeResponse = pb.encodeRangeResponse({ count: 1 });
 
-/** A client whose endpoints all answer with the same script. */
+/** Creates a client whose endpoints all respond according to the same script. */
 function scripted(
   respond: (call: ScriptedCall, endpoint: string) => ScriptedResponse,
   options: Partial<ClientOptions> = {},
@@ -58,7 +58,7 @@ async function rejection(promise: Promise<unknown>): Promise<ClientError> {
   assert.fail("fulfilled");
 }
 
-test("Client.unary() sends typed requests and decodes answers", async () => {
+test("Client.unary() sends typed requests and decodes responses", async () => {
   const { client, calls } = scripted(() => putResponse);
   const key = new TextEncoder().encode("k");
   const response = await client.unary(kv.put, { key, lease: 9007199254740993n }, { timeoutMs: 50 });
@@ -69,7 +69,7 @@ test("Client.unary() sends typed requests and decodes answers", async () => {
   assert.deepEqual(calls[0]!.metadata, [["client-api-version", "3.7"]]);
 });
 
-test("Client.unary() takes endpoints in turn", async () => {
+test("Client.unary() uses endpoints round-robin", async () => {
   const { client, calls } = scripted(() => rangeResponse, { endpoints: ["a:1", "b:1", "c:1"] });
   await client.unary(kv.range, {});
   await settled();
@@ -89,7 +89,7 @@ test("the first call of a client goes to a random endpoint", async () => {
   }
 });
 
-test("Client.unary() comes back to an endpoint that was lost while others are connected", async () => {
+test("Client.unary() reconnects to a lost endpoint while others are still connected", async () => {
   const { client, calls, channels } = scripted(() => rangeResponse, { endpoints: ["a:1", "b:1"] });
   await client.unary(kv.range, {});
   await settled();
@@ -102,7 +102,7 @@ test("Client.unary() comes back to an endpoint that was lost while others are co
   assert.deepEqual(calls.map(({ endpoint }) => endpoint).sort(), ["a:1", "b:1"]);
 });
 
-test("Client.unary() repeats reads while servers are unavailable", async () => {
+test("Client.unary() retries reads while servers are unavailable", async () => {
   let left = 3;
   const { client, time, calls, failed } = scripted(() =>
     left-- > 0 ? failure(14, "transport is closing") : rangeResponse,
@@ -117,7 +117,7 @@ test("Client.unary() repeats reads while servers are unavailable", async () => {
   );
 });
 
-test("Client.unary() gives up reads after a bounded number of attempts", async () => {
+test("Client.unary() stops retrying reads after a bounded number of attempts", async () => {
   const { client, time, calls } = scripted(() => failure(14, "down"));
   const error = rejection(client.unary(kv.range, {}));
   await time.advanceSettled(60_000);
@@ -125,14 +125,14 @@ test("Client.unary() gives up reads after a bounded number of attempts", async (
   assert.equal(calls.length, 100);
 });
 
-test("Client.unary() never repeats a write that may have arrived", async () => {
+test("Client.unary() never retries a write that may have reached the server", async () => {
   const { client, calls } = scripted(() => failure(14, "transport is closing"));
   const error = await rejection(client.unary(kv.put, {}));
   assert.equal(error.outcome, "may have happened");
   assert.equal(calls.length, 1);
 });
 
-test("Client.unary() repeats a write that certainly never left", async () => {
+test("Client.unary() retries a write that was definitely not sent", async () => {
   let left = 1;
   const { client, time, calls } = scripted(() =>
     left-- > 0 ? failure(14, "refused", false) : putResponse,
@@ -143,7 +143,7 @@ test("Client.unary() repeats a write that certainly never left", async () => {
   assert.equal(calls.length, 2);
 });
 
-test("Client.unary() does not repeat what a server refused for good", async () => {
+test("Client.unary() does not retry a permanent error", async () => {
   const { client, calls, failed } = scripted(() => known("EmptyKey"));
   const error = await rejection(client.unary(kv.range, {}));
   assert.equal(error.code, "EmptyKey");
@@ -179,14 +179,14 @@ test("Client.unary() waits for a connection up to its deadline", async () => {
       outcome: "did not happen",
     },
   );
-  // Nobody waits any more, so nobody dials any more.
+  // With no call waiting, the client stops dialing.
   const before = dials;
   await time.advanceSettled(60_000);
   assert.equal(dials, before);
   assert.equal(time.waitingCount, 0);
 });
 
-test("Client.unary() fails over to the endpoint that answers", async () => {
+test("Client.unary() fails over to a reachable endpoint", async () => {
   const time = new FakeTime();
   const client = new Client({
     endpoints: ["dead:1", "live:1"],
@@ -201,7 +201,7 @@ test("Client.unary() fails over to the endpoint that answers", async () => {
   assert.equal((await client.unary(kv.range, {}, { timeoutMs: 100 })).count, 1);
 });
 
-test("Client.unary() connects again after the connection was lost", async () => {
+test("Client.unary() reconnects after the connection is lost", async () => {
   const { client, channels } = scripted(() => rangeResponse);
   await client.unary(kv.range, {});
   channels[0]!.close();
@@ -210,7 +210,7 @@ test("Client.unary() connects again after the connection was lost", async () => 
   assert.equal(channels.length, 2);
 });
 
-test("Client.unary() ends with its signal", async () => {
+test("Client.unary() is cancelled by its signal", async () => {
   const time = new FakeTime();
   const client = new Client({
     endpoints: ["a:1"],
@@ -225,7 +225,7 @@ test("Client.unary() ends with its signal", async () => {
   assert.equal((await error).code, "ContextCanceled");
 });
 
-test("a signal that ends many calls is no leak to Node.js", async () => {
+test("sharing a signal across many calls does not trigger the Node.js listener leak warning", async () => {
   const { client } = scripted(() => rangeResponse);
   const { signal } = new AbortController();
   await client.unary(kv.range, {}, { signal });
@@ -238,7 +238,7 @@ test("a signal that ends many calls is no leak to Node.js", async () => {
   await paused;
 });
 
-test("Client.unary() refuses requests beyond the limit without sending them", async () => {
+test("Client.unary() rejects oversized requests without sending them", async () => {
   const { client, calls } = scripted(() => putResponse, { maxRequestBytes: 100 });
   const error = await rejection(client.unary(kv.put, { value: new Uint8Array(200) }));
   assert.equal(
@@ -248,7 +248,7 @@ test("Client.unary() refuses requests beyond the limit without sending them", as
   assert.equal(calls.length, 0);
 });
 
-test("Client.unary() reports answers that are no message", async () => {
+test("Client.unary() reports responses that cannot be decoded", async () => {
   const { client } = scripted(() => Uint8Array.of(0xff));
   const error = await rejection(client.unary(kv.range, {}));
   assert.equal(error.status, 13);
@@ -272,7 +272,7 @@ test("Client.unary() logs in first and sends the token", async () => {
   assert.deepEqual(calls[1]!.metadata[1], ["token", "t1"]);
 });
 
-test("Client.unary() logs in again when the token is refused, and not forever", async () => {
+test("Client.unary() logs in again if the token is rejected, a limited number of times", async () => {
   let tokens = 0;
   let rejections = 1;
   const { client, calls } = scripted(
@@ -292,7 +292,7 @@ test("Client.unary() logs in again when the token is refused, and not forever", 
   assert.ok(tokens <= 5, `${tokens} logins`);
 });
 
-test("Client.logIn() takes a server without authentication as it is", async () => {
+test("Client.logIn() succeeds if the server has authentication disabled", async () => {
   const { client, calls } = scripted(
     ({ path }) => (path.endsWith("Authenticate") ? known("AuthNotEnabled") : putResponse),
     { credentials: { kind: "password", name: "root", password: "pw" } },
@@ -303,7 +303,7 @@ test("Client.logIn() takes a server without authentication as it is", async () =
   assert.equal(calls[1]!.metadata.length, 1);
 });
 
-test("Client.unary() asks each endpoint once when all are learners of etcd 3.4", async () => {
+test("Client.unary() tries each endpoint once if all are etcd 3.4 learners", async () => {
   const unavailable = failure(GrpcStatus.Unavailable, errorTable.NotSupportedForLearner.text);
   const endpoints = ["a:1", "b:1"];
   const learners = scripted(() => unavailable, { endpoints });
@@ -316,21 +316,21 @@ test("Client.unary() asks each endpoint once when all are learners of etcd 3.4",
   assert.equal((await mixed.client.unary(kv.range, {})).count, 1);
 });
 
-test("Client.logIn() rejects with a wrong password", async () => {
+test("Client.logIn() rejects if the password is wrong", async () => {
   const { client } = scripted(() => known("AuthFailed"), {
     credentials: { kind: "password", name: "root", password: "bad" },
   });
   assert.equal((await rejection(client.logIn())).code, "AuthFailed");
 });
 
-test("new Client() refuses an empty list of endpoints", () => {
+test("new Client() rejects an empty endpoint list", () => {
   assert.throws(() => new Client({ endpoints: [], connect: () => Promise.reject(new Error()) }), {
     code: "NoEndpoints",
     message: "etcdclient: no available endpoints",
   });
 });
 
-test("Client.close() ends waiting calls and refuses new ones", async () => {
+test("Client.close() fails waiting calls and rejects new ones", async () => {
   const time = new FakeTime();
   const client = new Client({
     endpoints: ["a:1"],
@@ -345,7 +345,7 @@ test("Client.close() ends waiting calls and refuses new ones", async () => {
   assert.equal((await rejection(client.unary(kv.range, {}))).code, "ClientClosed");
 });
 
-test("a call that users and roles change under is sent again, by a certificate's name too", async () => {
+test("a call is retried if users or roles change in flight, also with certificate authentication", async () => {
   for (const credentials of [null, { kind: "password", name: "u", password: "p" }] as const) {
     let changes = 7;
     const { client } = scripted(
@@ -360,7 +360,7 @@ test("a call that users and roles change under is sent again, by a certificate's
   }
 });
 
-/** A client with a password whose connection comes when the test says so. */
+/** Creates a client with a password that connects only when the test calls `connected()`. */
 function connectingLater() {
   let connected!: () => void;
   const isConnected = new Promise<void>((resolve) => {
@@ -382,7 +382,7 @@ function connectingLater() {
   return { ...scene, connected, paths };
 }
 
-test("a login goes on for the others when the call that began it gives up", async () => {
+test("a shared login continues for other calls after the initiating call times out", async () => {
   const { client, time, connected, paths } = connectingLater();
   const stop = new AbortController();
   const hasty = rejection(client.unary(kv.range, {}, { timeoutMs: 5 }));
@@ -400,7 +400,7 @@ test("a login goes on for the others when the call that began it gives up", asyn
   assert.equal(time.waitingCount, 0);
 });
 
-test("a login ends with the last call that waits for it, and the next call begins another", async () => {
+test("a shared login is cancelled with its last waiting call, and the next call starts a new one", async () => {
   const { client, time, failed, connected, paths } = connectingLater();
   const stop = new AbortController();
   const first = rejection(client.unary(kv.range, {}, { timeoutMs: 5 }));
@@ -422,7 +422,7 @@ test("a login ends with the last call that waits for it, and the next call begin
   assert.deepEqual(paths, ["Auth/Authenticate", "KV/Range"]);
 });
 
-test("a login asks the next member when one does not answer", async () => {
+test("a login fails over to the next member if one does not respond", async () => {
   const { client, time, calls } = scripted(
     ({ path }, endpoint) => {
       if (path !== auth.authenticate.path) return rangeResponse;
@@ -448,7 +448,7 @@ test("a login asks the next member when one does not answer", async () => {
   );
 });
 
-test("a connection that takes no more calls is replaced, and keeps its streams", async () => {
+test("a connection that no longer accepts calls is replaced but keeps its streams", async () => {
   const { client, calls, channels } = scripted(() => rangeResponse);
   const stream = await client.stream(kv.rangeStream);
   const responses = stream[Symbol.asyncIterator]();
@@ -457,14 +457,14 @@ test("a connection that takes no more calls is replaced, and keeps its streams",
   assert.equal(channels.length, 2);
   channels[0]!.streams[0]!.deliver(pb.encodeRangeStreamResponse({}));
   assert.equal((await responses.next()).done, false);
-  // The end of the old connection says nothing about the new one.
+  // Closing the old connection must not affect the new one.
   channels[0]!.close();
   await settled();
   await client.unary(kv.range, {});
   assert.deepEqual([calls.length, channels.length], [2, 2]);
 });
 
-test("Client.close() ends connections that take no more calls, and those to former endpoints", async () => {
+test("Client.close() closes draining connections and connections to removed endpoints", async () => {
   const { client, time, channels } = scripted(() => rangeResponse);
   const open = () => client.stream(kv.rangeStream);
   await open();
@@ -480,7 +480,7 @@ test("Client.close() ends connections that take no more calls, and those to form
   assert.equal(time.waitingCount, 0);
 });
 
-test("a former endpoint loses all its connections after a while", async () => {
+test("all connections to a removed endpoint are closed after a grace period", async () => {
   const { client, time, channels } = scripted(() => rangeResponse);
   const open = () => client.stream(kv.rangeStream);
   await open();
@@ -494,7 +494,7 @@ test("a former endpoint loses all its connections after a while", async () => {
   assert.deepEqual(ended(), [true, true]);
 });
 
-test("a connection that never takes a call counts as a failed attempt", async () => {
+test("a connection that never accepts a call is treated as a failed attempt", async () => {
   let dials = 0;
   const { client, time } = scripted(() => rangeResponse, {
     connect: () => {
@@ -505,13 +505,13 @@ test("a connection that never takes a call counts as a failed attempt", async ()
   });
   const response = client.unary(kv.range, {});
   await settled();
-  assert.equal(dials, 1, "the next attempt waits");
+  assert.equal(dials, 1, "the next attempt waits for the backoff");
   await time.advanceSettled(1000);
   assert.equal((await response).count, 1);
   assert.equal(dials, 4);
 });
 
-test("Client.stream() ends with its signal", async () => {
+test("Client.stream() is cancelled by its signal", async () => {
   const { client, channels } = scripted(() => rangeResponse);
   const stop = new AbortController();
   const stream = await client.stream(kv.rangeStream, { signal: stop.signal });
@@ -527,7 +527,7 @@ test("Client.stream() ends with its signal", async () => {
   );
 });
 
-test("Client.close() ends calls on their way as ClientClosed", async () => {
+test("Client.close() fails in-flight calls with ClientClosed", async () => {
   const { client } = scripted(() => rangeResponse, {
     connect: () => {
       const channel = new ScriptedChannel(() => rangeResponse);

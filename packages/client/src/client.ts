@@ -71,7 +71,10 @@ export interface ClientOptions {
   readonly maxRequestBytes?: number;
   readonly onFailedAttempt?: (failed: FailedAttempt) => void;
   readonly onConnectionChange?: ((change: ConnectionChange) => void) | undefined;
-  /** Probes idle connections, so that watches leave a frozen member within seconds. Default false. */
+  /**
+   * Probes idle connections so that watches fail over from a frozen member within seconds. Default
+   * false.
+   */
   readonly probesLiveness?: boolean;
   readonly clock?: Clock;
   readonly timers?: Timers;

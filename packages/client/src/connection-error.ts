@@ -48,12 +48,12 @@ export function combineConnectionErrors(errors: readonly ConnectionError[]): Con
   );
 }
 
-/** Errors of Node.js may come from another realm, as under Jest, so they are inspected by shape. */
+/** Node.js errors may come from another realm, for example under Jest, so they are duck-typed. */
 type ErrorShape = Partial<Pick<AggregateError, "message" | "cause" | "errors">> & {
   code?: unknown;
 };
 
-/** Skips the wrappers that reword a system error the way gRPC does. */
+/** Unwraps the gRPC-style wrappers around a system error. */
 function rootCause(failure: unknown): unknown {
   const { cause } = Object(failure) as ErrorShape;
   return cause === undefined ? failure : rootCause(cause);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { EndpointError, parseEndpoint, usesTls } from "./endpoint.ts";
 
-test("parseEndpoint() takes every form that etcdctl does", () => {
+test("parseEndpoint() accepts every format that etcdctl accepts", () => {
   const tcp = (host: string, port: number) => ({ kind: "tcp", host, port });
   const cases: [string, string, object][] = [
     ["127.0.0.1:2379", "unsaid", tcp("127.0.0.1", 2379)],
@@ -21,7 +21,7 @@ test("parseEndpoint() takes every form that etcdctl does", () => {
   }
 });
 
-test("parseEndpoint() refuses what cannot be dialled", () => {
+test("parseEndpoint() rejects endpoints that cannot be dialed", () => {
   for (const text of [
     "",
     "host",
@@ -37,7 +37,7 @@ test("parseEndpoint() refuses what cannot be dialled", () => {
   }
 });
 
-test("usesTls() follows the first endpoint's scheme, else the configuration", () => {
+test("usesTls() uses the first endpoint's scheme and falls back to the TLS configuration", () => {
   const endpoints = (...texts: string[]) => texts.map(parseEndpoint);
   assert.equal(usesTls(endpoints("http://a:1", "https://b:1"), true), false);
   assert.equal(usesTls(endpoints("https://a:1"), false), true);

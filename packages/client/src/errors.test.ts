@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { type ErrorCode, errorTable, GrpcStatus } from "@kvorum/proto";
 import { errorFromStatus } from "./errors.ts";
 
-test("errorFromStatus() knows every error of the table by its text", () => {
+test("errorFromStatus() recognizes every error in errorTable by its message", () => {
   for (const code of Object.keys(errorTable) as ErrorCode[]) {
     const { status, text, outcome } = errorTable[code];
     const error = errorFromStatus({ status, description: text, isSent: true });
@@ -37,7 +37,7 @@ test("errorFromStatus() prints etcd's errors plainly and others with their statu
   );
 });
 
-test("errorFromStatus() says that an unsent operation did not happen", () => {
+test("errorFromStatus() reports that an unsent operation did not happen", () => {
   const { status, text } = errorTable.Timeout;
   assert.equal(
     errorFromStatus({ status, description: text, isSent: false }).outcome,

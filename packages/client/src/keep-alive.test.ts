@@ -9,7 +9,7 @@ import { LeaseSession } from "./lease-session.ts";
 import { lease } from "./methods.ts";
 import { ScriptedChannel } from "./testing/scripted-channel.ts";
 
-/** A client whose server answers each renewal with the next TTL. */
+/** Creates a client whose server responds to each renewal with the next value of `ttls`. */
 function scripted(ttls: readonly number[]) {
   const asked: bigint[] = [];
   let next = 0;
@@ -30,7 +30,7 @@ function scripted(ttls: readonly number[]) {
   return { client, asked };
 }
 
-test("keepAlive() returns when the server says that the lease is gone", async () => {
+test("keepAlive() returns when the server reports that the lease no longer exists", async () => {
   const { client, asked } = scripted([]);
   const renewals = [];
   for await (const renewal of keepAlive(client, 7n)) renewals.push(renewal);
@@ -38,7 +38,7 @@ test("keepAlive() returns when the server says that the lease is gone", async ()
   assert.deepEqual(asked, [7n]);
 });
 
-test("keepAlive() ends with its signal while it waits for the next renewal", async () => {
+test("keepAlive() stops if its signal is aborted between renewals", async () => {
   const { client, asked } = scripted([600]);
   const stop = new AbortController();
   const ttls: number[] = [];
@@ -50,7 +50,7 @@ test("keepAlive() ends with its signal while it waits for the next renewal", asy
   assert.deepEqual(asked, [7n]);
 });
 
-test("keepAliveOnce() returns the renewal, or says that there is no such lease", async () => {
+test("keepAliveOnce() returns the renewal or rejects with LeaseNotFound", async () => {
   assert.equal((await keepAliveOnce(scripted([60]).client, 7n)).TTL, 60);
   await assert.rejects(keepAliveOnce(scripted([0]).client, 7n), (error) => {
     assert.ok(error instanceof ClientError);
@@ -60,7 +60,9 @@ test("keepAliveOnce() returns the renewal, or says that there is no such lease",
   });
 });
 
-/** Members on scripted time that grant leases of six seconds and renew them while they answer. */
+/**
+ * Fake members on a fake clock that grant 6-second leases and renew them unless listed in `silent`.
+ */
 function members(endpoints: readonly string[]) {
   const time = new FakeTime();
   const silent = new Set<string>();
@@ -97,7 +99,7 @@ function members(endpoints: readonly string[]) {
   return { time, silent, asked, client, open };
 }
 
-test("LeaseSession is lost when the only member does not answer for the life of the lease", async () => {
+test("LeaseSession is lost if the only member is unresponsive for the whole TTL", async () => {
   const { time, silent, asked, open } = members(["a:1"]);
   silent.add("a:1");
   const never = await open();
@@ -111,9 +113,9 @@ test("LeaseSession is lost when the only member does not answer for the life of 
   asked.length = 0;
   const later = await open();
   await time.advanceSettled(4000);
-  assert.equal(asked.length, 3, "at once, after two seconds and after four");
+  assert.equal(asked.length, 3, "renewals at 0, 2 and 4 seconds");
   silent.add("a:1");
-  // The life counts from the last renewal that was answered.
+  // The TTL is measured from the last acknowledged renewal.
   await time.advanceSettled(5999);
   assert.equal(later.isLost, false);
   await time.advanceSettled(1);
@@ -122,7 +124,7 @@ test("LeaseSession is lost when the only member does not answer for the life of 
   assert.equal(time.waitingCount, 0);
 });
 
-test("LeaseSession goes on at another member when one does not answer", async () => {
+test("LeaseSession fails over to another member if one does not respond", async () => {
   const { time, silent, asked, open } = members(["a:1", "b:1"]);
   const state = await open();
   silent.add(asked[0]!);
@@ -132,7 +134,7 @@ test("LeaseSession goes on at another member when one does not answer", async ()
   await state.session.close();
 });
 
-test("LeaseSession.close() does not wait for a member that does not answer", async () => {
+test("LeaseSession.close() does not wait for an unresponsive member", async () => {
   const { time, silent, open } = members(["a:1"]);
   silent.add("a:1");
   const state = await open();
@@ -142,7 +144,7 @@ test("LeaseSession.close() does not wait for a member that does not answer", asy
   assert.equal(time.waitingCount, 0);
 });
 
-test("keepAliveOnce() ends at its deadline, however often it is refused", async () => {
+test("keepAliveOnce() fails at its deadline even if every attempt is rejected", async () => {
   const time = new FakeTime();
   const client = new Client({
     endpoints: ["a:1"],

@@ -62,9 +62,10 @@ export const MIN_SILENCE_MS = 500;
 export const SILENT_MEMBER_MS = 10_000;
 
 /**
- * A connection that carries a watch is checked every PROBE_TICK_MS. After PROBE_IDLE_TICKS checks without
- * a received byte it is probed, and the member has PROBE_TIMEOUT_MS to respond. A frozen member is
- * therefore left after at most 6 seconds, at the cost of one small request per 3 idle seconds.
+ * A connection that carries a watch is checked every PROBE_TICK_MS. After PROBE_IDLE_TICKS checks
+ * without a received byte it is probed, and the member has PROBE_TIMEOUT_MS to respond. The client
+ * therefore fails over from a frozen member within 6 seconds, at the cost of one small request per
+ * 3 idle seconds.
  */
 export const PROBE_TICK_MS = 1000;
 export const PROBE_IDLE_TICKS = 3;
@@ -95,8 +96,8 @@ export const MAX_WATCH_REFUSALS = 20;
 export const STREAM_RETRY_PAUSE_MS = 100;
 
 /**
- * Timeout for querying a member's version, in milliseconds. Until it is known, the member may be an
- * old one.
+ * Timeout for querying a member's version, in milliseconds. Until the version is known, the member
+ * may be running an old release.
  */
 export const VERSION_TIMEOUT_MS = 2000;
 

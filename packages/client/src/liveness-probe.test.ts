@@ -49,7 +49,7 @@ async function startWatch(client: Client): Promise<void> {
   await settled();
 }
 
-test("a watch leaves a frozen member within 6 seconds, without closing its connection", async () => {
+test("a watch fails over from a frozen member within 6 seconds without closing its connection", async () => {
   const { client, time, frozen, channels, changes } = cluster(["a:1", "b:1"]);
   await startWatch(client);
   await time.advanceSettled(30_000);

@@ -1,5 +1,5 @@
 /**
- * Detects a frozen member, whose connection stays open but carries nothing.
+ * Detects a frozen member, whose connection stays open but carries no data.
  *
  * HTTP/2 pings are too slow for this, because servers close connections that ping more often than
  * --grpc-keepalive-min-time. The probe is a gRPC health check instead; any response, even an error,
@@ -31,7 +31,7 @@ export class LivenessProbe {
 
   /**
    * Calls `abandon` if the channel's member stops responding while another member is connected.
-   * Returns a function that cancels this.
+   * Returns a function that unregisters the callback.
    */
   guard(channel: Channel, abandon: () => void): () => void {
     const streams = this.#monitor(channel);
@@ -39,7 +39,7 @@ export class LivenessProbe {
     return () => void streams.delete(abandon);
   }
 
-  /** After a timeout: keeps new calls away from the channel for as long as its member does not respond. */
+  /** Called after a timeout. Keeps new calls off the channel until its member responds again. */
   recheck(channel: Channel): void {
     if (!this.#pool.isResponsive(channel)) this.#monitor(channel);
   }
@@ -77,7 +77,7 @@ export class LivenessProbe {
     this.#monitored.delete(channel);
   }
 
-  /** ask() records the outcome in the pool. */
+  /** Sends one health check. ask() records the outcome in the pool. */
   async #probe(channel: Channel): Promise<void> {
     const options = { metadata: [], timeoutMs: PROBE_TIMEOUT_MS, signal: null };
     try {

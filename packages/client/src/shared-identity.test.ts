@@ -8,7 +8,7 @@ function copy(name: string): new () => object {
   return Shared;
 }
 
-test("instanceof matches every copy of a class, but not other classes or the base of a subclass", () => {
+test("instanceof matches every copy of a class, but not other classes or a subclass's base class", () => {
   const [First, Second, Other] = [copy("Test"), copy("Test"), copy("Other")];
   class Derived extends First {}
   assert.ok(new First() instanceof Second);

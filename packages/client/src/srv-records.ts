@@ -14,7 +14,7 @@ export interface SrvRecord {
   readonly port: number;
 }
 
-/** Rejects with an error whose message names the cause. */
+/** Looks up SRV records. Rejects with an error whose message states the cause. */
 export type ResolveSrv = (name: string) => Promise<readonly SrvRecord[]>;
 
 /** Queries the system's name servers, unless `options` names others. */
@@ -34,7 +34,7 @@ function inOrder(records: readonly RawRecord[], random: Random): readonly RawRec
   while (waiting.length > 0) {
     const priority = Math.min(...waiting.map((record) => record.priority));
     const equals = waiting.filter((record) => record.priority === priority);
-    // A record with weight 0 keeps a small chance.
+    // A record with weight 0 still has a small chance of being chosen.
     const shares = equals.map(({ weight }) => weight * equals.length + 1);
     let ticket = random.below(shares.reduce((sum, share) => sum + share, 0));
     const chosen = equals.find((_, i) => {

@@ -11,7 +11,7 @@ import { type Watch, WatchConnection, type WatchResponse } from "./watch.ts";
 
 const bytes = (text: string) => new TextEncoder().encode(text);
 
-/** A connection to a scripted server, and the streams that it opens. */
+/** Creates a WatchConnection to a scripted server and records the streams that it opens. */
 function scripted(options: Partial<ClientOptions> = {}) {
   const streams: ScriptedStream[] = [];
   let logins = 0;
@@ -65,7 +65,7 @@ async function take(watch: Watch, count: number): Promise<WatchResponse[]> {
   return taken;
 }
 
-test("WatchConnection.watch() yields events and asks for a leader", async () => {
+test("WatchConnection.watch() yields events and requires a leader", async () => {
   const { connection, nextStream } = scripted();
   const opened = nextStream();
   const watch = connection.watch({ key: bytes("k"), prevKv: true });
@@ -78,10 +78,10 @@ test("WatchConnection.watch() yields events and asks for a leader", async () => 
   const [response] = await take(watch, 1);
   assert.equal(response!.events[0]!.kv?.modRevision, 6);
   await settled();
-  assert.ok(stream.isCanceled, "the last watch takes the stream with it");
+  assert.ok(stream.isCanceled, "cancelling the last watch cancels the stream");
 });
 
-test("WatchConnection.watch() goes on after the last seen revision when the stream breaks", async () => {
+test("WatchConnection.watch() resumes after the last seen revision if the stream breaks", async () => {
   const { connection, nextStream } = scripted();
   let opened = nextStream();
   const watch = connection.watch({ key: bytes("k") });
@@ -108,7 +108,7 @@ test("WatchConnection.watch() goes on after the last seen revision when the stre
   assert.deepEqual(revisions, [6, 7, 8]);
 });
 
-test("WatchConnection.watch() without a start resumes after its creation", async () => {
+test("WatchConnection.watch() without a start revision resumes after its creation revision", async () => {
   const { connection, nextStream } = scripted();
   let opened = nextStream();
   connection.watch({ key: bytes("k") });
@@ -124,7 +124,7 @@ test("WatchConnection.watch() without a start resumes after its creation", async
   connection.close();
 });
 
-test("WatchConnection.watch() resumes where the server said it is, and tells only those who asked", async () => {
+test("WatchConnection.watch() resumes from progress notifications and yields them only on request", async () => {
   const { connection, nextStream } = scripted();
   let opened = nextStream();
   const quiet = connection.watch({ key: bytes("k") });
@@ -139,7 +139,7 @@ test("WatchConnection.watch() resumes where the server said it is, and tells onl
     pb.encodeWatchResponse({ watchId, header: { revision } });
   for (const id of [0n, 1n]) first.deliver(created(id));
   for (const id of [0n, 1n]) first.deliver(notice(id, 900));
-  // Older than what was seen: of a watch that begins in the future.
+  // A revision older than one already seen, as sent for a watch that starts at a future revision.
   first.deliver(notice(0n, 7));
   await settled();
   opened = nextStream();
@@ -156,7 +156,7 @@ test("WatchConnection.watch() resumes where the server said it is, and tells onl
   assert.equal((await take(asking, 1))[0]!.header?.revision, 900);
 });
 
-test("a notification between the parts of a response does not stand for the rest of it", async () => {
+test("a progress notification between fragments does not advance the resume revision", async () => {
   const { connection, nextStream } = scripted();
   let opened = nextStream();
   const taken = take(connection.watch({ key: bytes("k"), progressNotify: true }), 1);
@@ -182,7 +182,7 @@ test("a notification between the parts of a response does not stand for the rest
   assert.equal((await taken)[0]!.events.length, 1);
 });
 
-test("WatchConnection keeps watches of one stream apart", async () => {
+test("WatchConnection demultiplexes watches that share a stream", async () => {
   const { connection, nextStream, streams } = scripted();
   const opened = nextStream();
   const a = connection.watch({ key: bytes("a") });
@@ -221,7 +221,7 @@ test("WatchConnection.requestProgress() reaches every watch", async () => {
   assert.equal((await take(b, 1))[0]!.header?.revision, 114);
 });
 
-test("WatchConnection.requestProgress() does not move the place to resume from", async () => {
+test("WatchConnection.requestProgress() does not advance the resume revision", async () => {
   const { connection, nextStream } = scripted();
   let opened = nextStream();
   const watch = connection.watch({ key: bytes("a"), startRevision: 3 });
@@ -238,7 +238,7 @@ test("WatchConnection.requestProgress() does not move the place to resume from",
   connection.close();
 });
 
-test("WatchConnection tells which members can be relied on for their progress", async () => {
+test("WatchConnection detects whether a member's progress responses are reliable", async () => {
   for (const [version, isSure] of [
     ["3.4.23", false],
     ["3.4.25", true],
@@ -249,7 +249,7 @@ test("WatchConnection tells which members can be relied on for their progress", 
     ["4.0.0", true],
     ["3.3.27", false],
     ["unknown", false],
-    // As 3.5.28 and 3.6.0 refuse users without the role root.
+    // The errors that 3.5.28 and 3.6.0 return to users without the root role.
     [failure(2, "auth: permission denied"), true],
     [failure(7, "etcdserver: permission denied"), true],
     [failure(12, "unknown method"), false],
@@ -273,7 +273,7 @@ test("WatchConnection tells which members can be relied on for their progress", 
   }
 });
 
-test("a canceled watch ends with the response that says so", async () => {
+test("a canceled watch yields the cancellation response last", async () => {
   const { connection, nextStream } = scripted();
   const opened = nextStream();
   const compacted = connection.watch({ key: bytes("k"), startRevision: 1 });
@@ -295,7 +295,7 @@ test("a canceled watch ends with the response that says so", async () => {
   );
 });
 
-test("a stream that fails for good fails its watches", async () => {
+test("a permanent stream failure fails the stream's watches", async () => {
   const { connection, nextStream } = scripted();
   const opened = nextStream();
   const watch = connection.watch({ key: bytes("k") });
@@ -308,7 +308,7 @@ test("a stream that fails for good fails its watches", async () => {
   });
 });
 
-test("WatchConnection.watch() goes on when a busy member has refused it", async () => {
+test("WatchConnection.watch() resumes after a busy member rejects it", async () => {
   const { connection, nextStream } = scripted();
   let opened = nextStream();
   const watch = connection.watch({ key: bytes("k") });
@@ -325,7 +325,7 @@ test("WatchConnection.watch() goes on when a busy member has refused it", async 
   watch.cancel();
 });
 
-test("a watch that nobody reads stops the reading of its stream", async () => {
+test("an unread watch applies backpressure to its stream", async () => {
   const { connection, nextStream } = scripted();
   const opened = nextStream();
   const watch = connection.watch({ key: bytes("k") });
@@ -342,7 +342,7 @@ test("a watch that nobody reads stops the reading of its stream", async () => {
   );
 });
 
-test("WatchConnection.watch() logs in again when the server has forgotten the token", async () => {
+test("WatchConnection.watch() logs in again if the server no longer recognizes the token", async () => {
   const { connection, nextStream } = scripted({
     credentials: { kind: "password", name: "u", password: "p" },
   });
@@ -367,7 +367,7 @@ test("WatchConnection.watch() logs in again when the server has forgotten the to
   assert.equal((await take(watch, 1))[0]!.events[0]!.kv?.modRevision, 6);
 });
 
-test("a watch that is refused for a token that cannot be renewed leaves the others alone", async () => {
+test("a watch rejected for a non-renewable token does not affect other watches", async () => {
   const { connection, nextStream } = scripted({ credentials: { kind: "token", token: "old" } });
   const opened = nextStream();
   const served = connection.watch({ key: bytes("a") });
@@ -383,7 +383,7 @@ test("a watch that is refused for a token that cannot be renewed leaves the othe
   assert.equal((await take(served, 1))[0]!.events[0]!.kv?.modRevision, 6);
 });
 
-test("WatchConnection.watch() puts split responses together, and forgets half of one", async () => {
+test("WatchConnection.watch() reassembles fragments and discards incomplete ones on reconnect", async () => {
   const { connection, nextStream } = scripted();
   const opened = nextStream();
   const taken = take(connection.watch({ key: bytes("k"), startRevision: 7 }), 1);
@@ -413,7 +413,7 @@ test("WatchConnection.watch() puts split responses together, and forgets half of
   );
 });
 
-test("a watch that begins as the last one of the connection ends gets a stream of its own", async () => {
+test("a watch created right after the last one is cancelled gets a new stream", async () => {
   const { connection, nextStream } = scripted();
   let opened = nextStream();
   const former = connection.watch({ key: bytes("a") });
@@ -436,7 +436,7 @@ test("a watch that begins as the last one of the connection ends gets a stream o
   assert.equal((await take(next, 1))[0]!.events[0]!.kv?.modRevision, 6);
 });
 
-test("a watch that begins when the server has ended the last one gets a stream of its own", async () => {
+test("a watch created after the server cancels the last one gets a new stream", async () => {
   const { connection, nextStream } = scripted();
   let opened = nextStream();
   const refused = connection.watch({ key: bytes("a"), startRevision: 1 });
@@ -454,7 +454,7 @@ test("a watch that begins when the server has ended the last one gets a stream o
   assert.equal((await take(next, 1))[0]!.events[0]!.kv?.modRevision, 6);
 });
 
-test("a watch that ends before there is a connection leaves nothing that waits for one", async () => {
+test("stopping a watch before a connection exists stops the connection attempts", async () => {
   const time = new FakeTime();
   for (const end of ["cancel", "close"] as const) {
     let dials = 0;

@@ -5,7 +5,10 @@ import { completionScripts } from "./completion-scripts.ts";
 
 const hasBash = spawnSync("bash", ["--version"]).status === 0;
 
-/** What bash offers where `etcdctl __complete` answers this, and the words that it was asked with. */
+/**
+ * Runs bash completion with `etcdctl __complete` stubbed to print `response`. Returns the arguments
+ * that the stub received, followed by the completions.
+ */
 function offered(words: readonly string[], line: string, response: string): string[] {
   const script = `${completionScripts.get("bash")!}
 etcdctl() { printf '<%s>' "\${@:2}" >&3; printf '%s' "$ANSWER"; }
@@ -22,7 +25,7 @@ printf '\n%s' "\${COMPREPLY[@]}"`;
 
 const skip = hasBash ? false : "not on PATH: bash";
 
-test("bash offers the candidates, and files where there are none", { skip }, () => {
+test("bash offers the candidates and falls back to file names", { skip }, () => {
   const words = ["etcdctl", "snapshot", ""];
   assert.deepEqual(offered(words, "etcdctl snapshot ", "save\tsaves\nstatus\ttells\n:4\n"), [
     ...["<snapshot><>", "save", "status"],
@@ -30,7 +33,7 @@ test("bash offers the candidates, and files where there are none", { skip }, () 
   assert.deepEqual(offered(words, "etcdctl snapshot ", ":0\n"), ["<snapshot><>compopt -o default"]);
 });
 
-test("bash completes behind words that it breaks at = and :", { skip }, () => {
+test("bash completes after arguments that it splits at = and :", { skip }, () => {
   const endpoint = ["--endpoints", "=", "127.0.0.1", ":", "2379"];
   assert.deepEqual(
     offered(

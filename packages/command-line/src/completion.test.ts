@@ -15,7 +15,7 @@ const root: Command = {
   ],
 };
 
-test("completionResponse() offers commands, flags and what may be their values", () => {
+test("completionResponse() offers commands, flags and flag values", () => {
   for (const [line, expected] of [
     ["", ["get\tGets", "script\tPrints", ":4"]],
     ["--cert x g", ["get\tGets", ":4"]],

@@ -26,7 +26,7 @@ function refusal(...words: string[]): string {
   assert.fail(`accepted ${words.join(" ")}`);
 }
 
-test("FlagSet.parse() takes flags anywhere among the positionals", () => {
+test("FlagSet.parse() accepts flags interspersed with positional arguments", () => {
   const { flags, args } = parsed("a", "--limit", "2", "b", "-w", "json", "--prefix", "c");
   assert.deepEqual(args, ["a", "b", "c"]);
   assert.equal(flags.int("limit"), 2n);
@@ -35,13 +35,13 @@ test("FlagSet.parse() takes flags anywhere among the positionals", () => {
   assert.equal(flags.dashAt, null);
 });
 
-test("FlagSet.parse() stops at -- and remembers where", () => {
+test("FlagSet.parse() stops at -- and records its position", () => {
   const { flags, args } = parsed("a", "--", "-dash", "--", "--limit");
   assert.deepEqual(args, ["a", "-dash", "--", "--limit"]);
   assert.equal(flags.dashAt, 1);
 });
 
-test("FlagSet.parse() takes glued shorthands", () => {
+test("FlagSet.parse() accepts combined shorthands and attached values", () => {
   assert.equal(parsed("-wjson").flags.string("write-out"), "json");
   assert.equal(parsed("-w=json").flags.string("write-out"), "json");
   assert.equal(parsed("-iwjson").flags.string("write-out"), "json");
@@ -49,14 +49,14 @@ test("FlagSet.parse() takes glued shorthands", () => {
   assert.deepEqual(parsed("-").args, ["-"]);
 });
 
-test("FlagSet.parse() never takes the next word for a bool", () => {
+test("FlagSet.parse() never consumes the next argument as a boolean value", () => {
   const { flags, args } = parsed("--prefix", "false");
   assert.equal(flags.bool("prefix"), true);
   assert.deepEqual(args, ["false"]);
   assert.equal(parsed("--prefix=false").flags.bool("prefix"), false);
 });
 
-test("FlagSet.parse() gathers lists; the first use replaces the default", () => {
+test("FlagSet.parse() accumulates list values, and the first use replaces the default", () => {
   assert.deepEqual(parsed().flags.list("endpoints"), ["127.0.0.1:2379"]);
   assert.deepEqual(parsed("--endpoints", "a,b", "--endpoints=c").flags.list("endpoints"), [
     "a",
@@ -68,7 +68,7 @@ test("FlagSet.parse() gathers lists; the first use replaces the default", () => 
   assert.match(refusal('--endpoints=a"b'), /bare " in non-quoted field$/);
 });
 
-test("FlagSet.parse() refuses with cobra's words", () => {
+test("FlagSet.parse() rejects invalid flags with cobra's error messages", () => {
   assert.equal(refusal("--x"), "unknown flag: --x");
   assert.equal(refusal("--x=1"), "unknown flag: --x");
   assert.equal(refusal("-v2"), "unknown shorthand flag: 'v' in -v2");
@@ -89,7 +89,7 @@ test("FlagSet.parse() refuses with cobra's words", () => {
   );
 });
 
-test("FlagSet.counter() keeps a number that no counter reaches within the safe range", () => {
+test("FlagSet.counter() clamps values to the safe integer range", () => {
   assert.equal(parsed("--limit=9223372036854775807").flags.counter("limit"), 2 ** 53 - 1);
   assert.equal(parsed("--limit=-9223372036854775808").flags.counter("limit"), -(2 ** 53 - 1));
   assert.equal(parsed("--limit=12").flags.counter("limit"), 12);

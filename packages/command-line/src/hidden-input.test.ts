@@ -19,7 +19,7 @@ class ScriptedKeyboard extends EventEmitter implements Keyboard {
   }
 }
 
-test("lines that are typed together answer one question after the other", async () => {
+test("lines typed ahead are returned to successive prompts in order", async () => {
   const keyboard = new ScriptedKeyboard();
   const input = new HiddenInput(keyboard);
   const questions: boolean[] = [];
@@ -34,5 +34,5 @@ test("lines that are typed together answer one question after the other", async 
   keyboard.type("ird\n\u0004");
   assert.equal(await third, "third");
   assert.equal(await input.readLine(ask), null);
-  assert.deepEqual(questions, [true, true, true, true], "no answer is shown");
+  assert.deepEqual(questions, [true, true, true, true], "input is never echoed");
 });

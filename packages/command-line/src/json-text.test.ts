@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import { jsonChunks, jsonMessage } from "./json-text.ts";
 
-test("jsonChunks() keeps the items of a list apart, which together may be too long for a string", () => {
+test("jsonChunks() emits list items separately, since together they may exceed the string limit", () => {
   const type = pb.messageTypes["RangeResponse"]!;
   const kvs = ["a", "b"].map((key) => ({
     ...mvccpb.createKeyValue(),

@@ -6,7 +6,7 @@ import { test } from "node:test";
 const FULL = "/dev/full";
 const module = new URL("./index.js", import.meta.url).href;
 
-/** What a program says that writes to both streams. */
+/** Runs a script that writes to stdout and stderr, and returns its captured output. */
 function write(stdio: readonly ["ignore", number | "pipe", number | "pipe"]): string {
   const script = `
     import { ProcessTerminal } from ${JSON.stringify(module)};
@@ -22,7 +22,7 @@ function write(stdio: readonly ["ignore", number | "pipe", number | "pipe"]): st
   return `${stdout ?? ""}${stderr ?? ""}`;
 }
 
-test("a full disk behind stdout is an error of the command, behind stderr it is none", {
+test("ENOSPC on stdout fails the command, but ENOSPC on stderr is ignored", {
   skip: existsSync(FULL) ? false : `no ${FULL} on this system`,
 }, () => {
   const full = openSync(FULL, "w");

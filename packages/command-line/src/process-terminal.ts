@@ -69,7 +69,7 @@ export function processArguments(): string[] {
   try {
     raw = readFileSync("/proc/self/cmdline");
   } catch {
-    return decoded; // No such file on this system: the replaced characters are all there is.
+    return decoded; // Without /proc, the original bytes cannot be recovered.
   }
   const all: string[] = [];
   for (let start = 0; start < raw.length; ) {

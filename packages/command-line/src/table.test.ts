@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { tableText } from "./table.ts";
 
-test("tableText() centres headers and puts cells on the right", () => {
+test("tableText() centers headers and right-aligns cells", () => {
   assert.equal(
     tableText(
       ["endpoint", "health", "took", "error"],
@@ -19,11 +19,11 @@ test("tableText() centres headers and puts cells on the right", () => {
   );
 });
 
-test("tableText() closes the header when there are no rows", () => {
+test("tableText() draws the bottom border under the header if there are no rows", () => {
   assert.equal(tableText(["a_b"], []), "┌─────┐\n│ A B │\n└─────┘\n");
 });
 
-test("tableText() counts the columns of wide characters", () => {
+test("tableText() accounts for the display width of wide characters", () => {
   assert.equal(
     tableText(["x"], [["键"], ["ab"]]),
     "┌────┐\n│ X  │\n├────┤\n│ 键 │\n│ ab │\n└────┘\n",

@@ -1,4 +1,7 @@
-/** The commands on unsupported platforms: without /proc, and with native addons that do not load. */
+/**
+ * Tests the commands on unsupported platforms: without /proc, and with native addons that do not
+ * load.
+ */
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -88,7 +91,7 @@ test("a member, etcdctl and etcdutl work without /proc and /sys", { skip }, asyn
   assert.equal(defrag.status, 0, defrag.stderr);
 });
 
-test("--memory-mlock without /proc fails with the cause", { skip }, async (t) => {
+test("--memory-mlock without /proc fails and reports the cause", { skip }, async (t) => {
   const { flags } = await memberFlags(t);
   const { status, stderr } = runWithoutProc("etcd", [...flags, "--memory-mlock"]);
   assert.equal(status, 1);

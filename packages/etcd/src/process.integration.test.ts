@@ -1,4 +1,4 @@
-/** The etcd command as a process: its signals, standard streams and log files. */
+/** Tests the etcd command as a process: signals, standard streams and log files. */
 
 import assert from "node:assert/strict";
 import { spawn, spawnSync } from "node:child_process";
@@ -28,7 +28,7 @@ async function untilLogged(file: string, text: string): Promise<void> {
   while (!existsSync(file) || !readFileSync(file, "utf8").includes(text)) await pause(20);
 }
 
-test("a member opens no debugger on SIGUSR1, and its log has the mode of the caller's mask", async (t) => {
+test("a member does not open the inspector on SIGUSR1, and its log file respects the umask", async (t) => {
   const directory = temporaryPath(t);
   const log = join(directory, "etcd.log");
   const [client, peer] = await urls(2);
@@ -60,10 +60,10 @@ test("a member opens no debugger on SIGUSR1, and its log has the mode of the cal
   child.kill("SIGTERM");
   assert.deepEqual(await once(child, "close"), [null, "SIGTERM"]);
   assert.equal(output, "");
-  assert.ok(existsSync(reported), "a preloaded module was not told of the signal");
+  assert.ok(existsSync(reported), "a preloaded module did not receive the signal");
 });
 
-test("a help text that nobody reads ends the command without a word", async () => {
+test("--help exits silently if stdout is closed", async () => {
   const child = spawn(command, ["--help"]);
   child.stdout.destroy();
   let output = "";
@@ -74,7 +74,7 @@ test("a help text that nobody reads ends the command without a word", async () =
   assert.doesNotMatch(output, /EPIPE/);
 });
 
-test("the first process of a container ends by SIGTERM while it waits for its quorum", {
+test("a member running as PID 1 exits on SIGTERM while waiting for a quorum", {
   skip:
     skipWithout("unshare") ||
     (spawnSync("unshare", [...OWN_PROCESSES, "true"]).status === 0
@@ -126,7 +126,7 @@ test("a member without a quorum extends the systemd start timeout", {
   }
 });
 
-test("an embedded member does not depend on what its program does with the log", async (t) => {
+test("an embedded member is unaffected by a log callback that throws", async (t) => {
   const [client, peer] = await urls(2);
   const warnings: string[] = [];
   const warned = (warning: Error): void => void warnings.push(warning.message);

@@ -1,7 +1,7 @@
 /**
- * A program that was written against the first release: it uses every function and class that
- * `@kvorum/client` and `@kvorum/server` exported then, and types as they were. It must compile and
- * run as it stands; a new name in it is no remedy for one that has gone.
+ * Backward-compatibility test, written against the first release. It uses every function, class and
+ * type that `@kvorum/client` and `@kvorum/server` exported in that release. It must compile and run
+ * unchanged. If an export is removed, restore the export instead of updating this file.
  */
 
 import assert from "node:assert/strict";
@@ -78,7 +78,7 @@ function configOf(dataDir: string): ServerConfig {
   return decision.config;
 }
 
-test("a program of the first release embeds a server and uses it", async () => {
+test("an application written for the first release can embed and use a server", async () => {
   const dataDir = mkdtempSync(join(tmpdir(), "kvorum-released-"));
   const logger = Logger.create({ level: "fatal", format: "json", sinks: [sink], clock });
   let running: RunningServer | null = null;
@@ -134,7 +134,7 @@ test("a program of the first release embeds a server and uses it", async () => {
   }
 });
 
-test("every value that the first release exported is still there", () => {
+test("every value that the first release exported is still exported", () => {
   const released: readonly (readonly [{ readonly [name: string]: unknown }, string])[] = [
     [
       client,
@@ -157,7 +157,7 @@ test("every value that the first release exported is still there", () => {
   assert.equal(new StartRefused("x").exitCode, 1);
 });
 
-/** Types need no run: that this compiles is the test. */
+/** A compile-time check that the released types still exist. */
 export type ReleasedTypes = [
   ...[Founding, MemberEvents, MemberSettings, MemberEnvironment, PasswordAlgorithm],
   ...[ServerMetrics, ServiceOptions, Services],

@@ -1,4 +1,7 @@
-/** `etcd gateway` and `etcd grpc-proxy` say what etcd 3.7.1 said to the same command lines. */
+/**
+ * Checks that `etcd gateway` and `etcd grpc-proxy` print the same output as etcd 3.7.1 for the same
+ * command lines.
+ */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -17,17 +20,17 @@ interface GoldenLine {
 const RECORDING = "golden/start-errors-3.7.1.jsonl";
 const main = join(repositoryRoot, "packages/etcd/dist/main.js");
 
-test("subcommands answer command lines as recorded", { skip: skipWithoutShared(RECORDING) }, () => {
+test("subcommand output matches the recordings", { skip: skipWithoutShared(RECORDING) }, () => {
   const lines = (readSharedJsonLines(RECORDING) as readonly GoldenLine[]).filter(
     ({ cmd, exit }) => /^etcd (gateway|grpc-proxy)/.test(cmd) && exit !== undefined,
   );
   assert.equal(lines.length, 5);
   for (const { cmd, stdout, stderr, exit } of lines) {
-    // The recorded blank after `--endpoints=` ends the line; nothing else in them is quoted.
+    // Splitting on spaces is safe: nothing is quoted, and the empty `--endpoints=` comes last.
     const words = cmd.trim().split(/ +/).slice(1);
     const result = spawnSync(process.execPath, [main, ...words], { encoding: "utf8" });
     assert.equal(result.status, exit, cmd);
-    // Help is worded anew.
+    // Kvorum's help text is worded differently, so it is not compared.
     if (exit !== 0) assert.equal(result.stdout, stdout, cmd);
     const errors = result.stderr.split("\n").filter((line) => /unknown flag|^Error/.test(line));
     assert.deepEqual(errors, stderr, cmd);

@@ -12,13 +12,13 @@ function recordStreams() {
   return { written, streams: { stdout: stream("stdout"), stderr: stream("stderr") } };
 }
 
-test("subcommandOf() leaves flags, unknown names and nothing at all to the server", () => {
+test("subcommandOf() returns null for flags, unknown names and empty arguments", () => {
   for (const args of [[], ["--name=a"], ["--version"], ["verzion"], ["toString"], ["-h"]]) {
     assert.equal(subcommandOf(args), null, args.join(" "));
   }
 });
 
-test("etcd version prints what etcd --version prints, and refuses arguments", async () => {
+test("etcd version prints the same as etcd --version and rejects arguments", async () => {
   const { written, streams } = recordStreams();
   assert.equal(await subcommandOf(["version"])!.run([], streams), 0);
   assert.match(written.stdout, /^etcd Version: \d+\.\d+\.\d+\nGit SHA: /);

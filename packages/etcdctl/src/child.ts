@@ -1,4 +1,4 @@
-/** How a program that a command started came to its end, in the words that Go uses. */
+/** Describes how a child process exited, using Go's wording. */
 
 import { constants } from "node:os";
 import type { ChildResult } from "@kvorum/command-line";
@@ -19,7 +19,7 @@ const SIGNAL_NAMES: { readonly [signal: string]: string } = {
   SIGTRAP: "trace/breakpoint trap",
 };
 
-/** Null when the program ended well. */
+/** Returns a description of the child's failure, or null if it exited successfully. */
 export function childProblem(result: ChildResult): string | null {
   if (result.startError !== null) return result.startError;
   if (result.signal !== null) {
@@ -29,7 +29,10 @@ export function childProblem(result: ChildResult): string | null {
   return result.code === 0 ? null : `exit status ${result.code}`;
 }
 
-/** The environment for a child: ours and more. Names given twice keep what `winner` says. */
+/**
+ * Merges this process's environment with `added` for a child. `winner` decides which value is used
+ * if a name is in both.
+ */
 export function childEnvironment(
   own: {
     readonly env: { readonly [name: string]: string | undefined };

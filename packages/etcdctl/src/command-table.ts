@@ -1,6 +1,6 @@
 /**
- * Every command with its flags, in the order in which suggestions name them. Implementations load
- * on use, so that a command costs only what it needs at start.
+ * All commands and their flags, in the order in which suggestions list them. Implementations are
+ * loaded lazily to keep startup fast.
  */
 
 import {

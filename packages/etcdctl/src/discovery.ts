@@ -4,13 +4,15 @@ import { findEndpoints } from "@kvorum/client";
 import { CommandError, ExitCode, type FlagSet, type Terminal } from "@kvorum/command-line";
 
 export interface Discovered {
-  /** What was found, instead of `--endpoints`. */
+  /** The discovered endpoints, which replace `--endpoints`. */
   readonly endpoints: readonly string[];
-  /** The name that servers' certificates must carry; "" for the endpoint's own. */
+  /** The name that server certificates must match, or "" to use each endpoint's host. */
   readonly serverName: string;
 }
 
-/** Null without `--discovery-srv`, or when it found nothing. */
+/**
+ * Looks up the endpoints. Returns null if `--discovery-srv` is not set or no records were found.
+ */
 export async function discoverEndpoints(
   flags: FlagSet,
   terminal: Terminal,

@@ -1,13 +1,13 @@
-/** Commands that ask each endpoint on its own, whatever happens to one of them. */
+/** Support for commands that query each endpoint separately and continue if one fails. */
 
 import { type Client, ClientError } from "@kvorum/client";
 import { callFailed } from "@kvorum/command-line";
 import type { Session } from "./session.ts";
 
 /**
- * Runs `ask` for one endpoint after the other, with a client that is logged in there.
+ * Runs `ask` for each endpoint in sequence, with a client that is logged in to that endpoint.
  *
- * @throws CommandError for a wrong password, which no endpoint would take.
+ * @throws CommandError for a wrong password, which every endpoint would reject.
  */
 export async function queryEach(
   session: Session,

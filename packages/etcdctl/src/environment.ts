@@ -1,8 +1,10 @@
 /**
- * Flags from the environment: `ETCDCTL_` and the flag's name in capitals. A flag on the command
- * line wins over its variable; a value that does not parse is dropped without a word and leaves the
- * type's zero value (docs/spec/etcdctl.md 3). Only the command timeout keeps its default, with a warning:
- * etcd's own `get` and `put` do not look at that variable, and no time at all would fail every command.
+ * Reads flags from environment variables named `ETCDCTL_` plus the upper-case flag name. A flag on
+ * the command line takes precedence over its variable. An unparsable value is silently dropped,
+ * which leaves the type's zero value (docs/spec/etcdctl.md 3).
+ *
+ * The command timeout is the exception: it keeps its default and a warning is logged. etcd's `get`
+ * and `put` ignore that variable, and a zero timeout would fail every command.
  */
 
 import { ValueError } from "@kvorum/base";
@@ -10,14 +12,14 @@ import type { CommandCall, FlagSpec } from "@kvorum/command-line";
 import { logLine } from "./log-line.ts";
 
 const PREFIX = "ETCDCTL_";
-/** Chooses between the tools of the v3 and v2 API; older scripts set it. */
+/** Selects the v3 or v2 command set. Older scripts set this variable. */
 export const API_VARIABLE = "ETCDCTL_API";
 
 export function variableName(flag: FlagSpec): string {
   return PREFIX + flag.name.toUpperCase().replaceAll("-", "_");
 }
 
-/** Gives the flags that the command line leaves out what their variables say. */
+/** Sets the flags that are absent from the command line from their environment variables. */
 export function applyEnvironment(call: CommandCall, knownVariables: readonly string[] = []): void {
   const { flags, terminal } = call;
   const used = new Set<string>([API_VARIABLE]);

@@ -1,4 +1,4 @@
-/** Shorthands for describing flags, and the flags that commands share with scripts. */
+/** Helpers for declaring flags, and the flags that commands share with scripts. */
 
 import { bool, type FlagSpec, int, text } from "@kvorum/command-line";
 

@@ -1,4 +1,4 @@
-/** The flags that every command takes (docs/spec/etcdctl.md 2). */
+/** The flags that every command accepts (docs/spec/etcdctl.md 2). */
 
 import type { FlagSpec } from "@kvorum/command-line";
 

@@ -1,6 +1,6 @@
 /**
- * The recorded scenarios against real members: Debian's Go etcd, whose answers show that this
- * client is right on its own, and our member, where nothing may differ.
+ * Replays the recorded scenarios against real members. Debian's Go etcd verifies this client
+ * independently of our server. Against a Kvorum member, the output must match exactly.
  */
 
 import assert from "node:assert/strict";
@@ -21,17 +21,20 @@ import {
 } from "./testing/member-process.ts";
 
 const SCENARIOS = ["kv", "txn", "lease", "watch"] as const;
-/** What a member of another release answers alike beyond those. */
+/** The common scenarios, plus others in which a different Go etcd release responds identically. */
 const GO_SCENARIOS = [...SCENARIOS, "member", "lock-elect"] as const;
 const etcdctl = [join(repositoryRoot, "bin/etcdctl")];
 const lines = loadGoldenLines();
 
-/** One recorded line never ends; what it shows is that nothing is refused. */
+/** Skipped because the recorded command never exits. It only shows that nothing is rejected. */
 const ENDLESS_LINES: ReadonlySet<number> = new Set([172]);
-/** A flag beside its variable ends the recorded command; here the flag wins. */
+/**
+ * The recorded command fails if a flag and its variable are both set. In Kvorum the flag takes
+ * precedence.
+ */
 const INTENDED_DIFFERENCES: ReadonlySet<number> = new Set([253]);
 
-/** Lines wait more than they work, but each scenario also starts a member. */
+/** Scenario concurrency. Commands mostly wait, but each scenario also starts a member. */
 const SCENARIOS_AT_ONCE = 4;
 
 function suite(
@@ -82,7 +85,7 @@ suite(
   "there is no etcd on this machine",
 );
 suite(
-  "etcdctl with our member",
+  "etcdctl with a Kvorum member",
   kvorumCommand(),
   [...GO_SCENARIOS, "auth", "snapshot", "endpoint"],
   "packages/etcd is not built",

@@ -4,7 +4,9 @@ import { endpointUrl, parseEndpoint, usesTls } from "@kvorum/client";
 import { HttpClient } from "@kvorum/net";
 import { type Session, withSystemCas } from "./session.ts";
 
-/** Returns the body of a page of the first endpoint. Rejects on any status but 200. */
+/**
+ * Fetches `path` from the first endpoint and returns the body. Rejects if the status is not 200.
+ */
 export async function fetchText(session: Session, path: string): Promise<string> {
   const endpoint = parseEndpoint(session.endpoints[0]!);
   const url = endpointUrl(endpoint, usesTls([endpoint], session.tls !== null));

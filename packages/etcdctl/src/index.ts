@@ -1,4 +1,4 @@
-/** For tools and tests that run etcdctl inside their own process. */
+/** Entry point for tools and tests that run etcdctl in-process. */
 
 export type { ChildResult, Terminal } from "@kvorum/command-line";
 export { run } from "./run.ts";

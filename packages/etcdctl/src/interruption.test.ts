@@ -5,7 +5,7 @@ import { run } from "./run.ts";
 import { ScriptedMember } from "./testing/scripted-member.ts";
 import { ScriptedTerminal } from "./testing/scripted-terminal.ts";
 
-test("lock and elect end by an interrupt while the cluster does not answer", async () => {
+test("lock and elect exit on an interrupt while the cluster is unresponsive", async () => {
   for (const words of [
     ["lock", "l"],
     ["elect", "e", "me"],
@@ -20,7 +20,7 @@ test("lock and elect end by an interrupt while the cluster does not answer", asy
   }
 });
 
-test("a second interrupt ends a check that waits for its writes", async () => {
+test("a second interrupt terminates a check that is waiting for its writes", async () => {
   const terminal = new ScriptedTerminal();
   const interrupts: boolean[] = [];
   await using member = await ScriptedMember.start({

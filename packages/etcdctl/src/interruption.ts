@@ -1,11 +1,11 @@
-/** Commands that go on until they are done or the user interrupts them. */
+/** Support for commands that run until they finish or the user interrupts them. */
 
 import { type CommandCall, callFailed } from "@kvorum/command-line";
 import { type Session, withSession } from "./session.ts";
 
 /**
- * Runs the body with a session; what a call fails with becomes etcdctl's error.
- * @param body - `stop` is aborted by an interrupt, which then no longer ends the process.
+ * Runs `body` with a session and converts a failed call into an etcdctl error.
+ * @param body - an interrupt aborts its `stop` signal instead of terminating the process.
  */
 export async function withInterruptibleSession(
   call: CommandCall,

@@ -1,4 +1,4 @@
-/** Ends of key ranges. A range is [key, end); one zero byte as end means "no end". */
+/** Key range helpers. A range is [key, end), and a single zero byte as the end means unbounded. */
 
 export const OPEN_END: Uint8Array = Uint8Array.of(0);
 
@@ -7,7 +7,9 @@ export const WHOLE_KEYSPACE: { readonly key: Uint8Array; readonly rangeEnd: Uint
   rangeEnd: OPEN_END,
 };
 
-/** The smallest key above every key with this prefix; open if there is none. */
+/**
+ * Returns the smallest key greater than every key with this prefix, or OPEN_END if there is none.
+ */
 export function prefixEnd(prefix: Uint8Array): Uint8Array {
   for (let i = prefix.length - 1; i >= 0; i--) {
     if (prefix[i]! < 0xff) {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { errorLines, LoadRecorder, perfLines, progressText } from "./load-report.ts";
 
-test("LoadRecorder.report() gives rate, slowest and deviation", () => {
+test("LoadRecorder.report() returns the rate, maximum latency and standard deviation", () => {
   const recorder = new LoadRecorder();
   for (const seconds of [0.1, 0.2, 0.3]) recorder.succeeded(seconds);
   const report = recorder.report(2);
@@ -38,7 +38,7 @@ test("perfLines() passes a good run", () => {
   });
 });
 
-test("perfLines() names everything that is wrong", () => {
+test("perfLines() reports every failed check", () => {
   const report = {
     operationsPerSecond: 135,
     slowestSeconds: 0.812345,

@@ -1,14 +1,14 @@
-/** What a load run measured, and how it prints: `check perf` and `check datascale`. */
+/** Load statistics and their output for `check perf` and `check datascale`. */
 
 export interface LoadReport {
   readonly operationsPerSecond: number;
   readonly slowestSeconds: number;
   readonly deviationSeconds: number;
-  /** Failures by message. */
+  /** Failure counts by error message. */
   readonly errors: ReadonlyMap<string, number>;
 }
 
-/** Collects latencies without keeping them. */
+/** Aggregates latencies without storing the individual samples. */
 export class LoadRecorder {
   #count = 0;
   #sum = 0;
@@ -43,7 +43,7 @@ export class LoadRecorder {
   }
 }
 
-/** The lines about failed requests; empty when there were none. */
+/** Formats the failed requests as output lines. Returns an empty array if none failed. */
 export function errorLines(errors: ReadonlyMap<string, number>): string[] {
   if (errors.size === 0) return [];
   const each = [...errors].map(([message, count]) => `FAIL: ERROR(${message}) -> ${count}`);
@@ -54,7 +54,7 @@ const MIN_SHARE_OF_RATE = 0.9;
 const MAX_SLOWEST_SECONDS = 0.5;
 const MAX_DEVIATION_SECONDS = 0.1;
 
-/** The verdict over a run that was to reach `rate` operations a second. */
+/** Formats the PASS/FAIL results of a run with a target of `rate` operations per second. */
 export function perfLines(report: LoadReport, rate: number): { lines: string[]; isGood: boolean } {
   const lines = errorLines(report.errors);
   let isGood = lines.length === 0;
@@ -86,7 +86,7 @@ export function perfLines(report: LoadReport, rate: number): { lines: string[]; 
 
 const BAR_WIDTH = 60;
 
-/** One drawing of the progress bar, such as ` 59 / 60 [----->_] 98.33% 1 p/s`. */
+/** Renders the progress bar, such as ` 59 / 60 [----->_] 98.33% 1 p/s`. */
 export function progressText(done: number, total: number, perSecond: number): string {
   const share = total === 0 ? 1 : Math.min(1, done / total);
   const filled = Math.floor(share * BAR_WIDTH);

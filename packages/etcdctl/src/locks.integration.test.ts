@@ -1,4 +1,6 @@
-/** Locks, elections, watches and renewals of @kvorum/client against a real member. */
+/**
+ * Tests the locks, elections, watches and lease renewals of @kvorum/client against a real member.
+ */
 
 import assert from "node:assert/strict";
 import { after, before, describe, test } from "node:test";
@@ -43,7 +45,7 @@ function suite(title: string, command: readonly string[] | null, missing: string
 
     const session = () => LeaseSession.open(client, { ttlSeconds: 30 });
 
-    test("acquireLock() lets one in at a time, in the order of arrival", async () => {
+    test("acquireLock() grants the lock to one waiter at a time, in arrival order", async () => {
       const name = bytes("order");
       const sessions = [await session(), await session(), await session()];
       const first = await acquireLock(sessions[0]!, name);
@@ -53,7 +55,7 @@ function suite(title: string, command: readonly string[] | null, missing: string
         order.push(index);
         await lock.unlock();
       };
-      // The second stands in line before the third comes.
+      // Make sure that the second session is queued before the third.
       const second = wait(1);
       await untilCount(2);
       const third = wait(2);
@@ -75,7 +77,7 @@ function suite(title: string, command: readonly string[] | null, missing: string
       }
     });
 
-    test("acquireLock() leaves the line when its signal is aborted", async () => {
+    test("acquireLock() leaves the queue when its signal is aborted", async () => {
       const name = bytes("abort");
       const [holder, waiter] = [await session(), await session()];
       await acquireLock(holder, name);
@@ -92,7 +94,7 @@ function suite(title: string, command: readonly string[] | null, missing: string
       await waiter.close();
     });
 
-    test("a revoked lease ends its session and frees its lock", async () => {
+    test("revoking a lease closes its session and releases its lock", async () => {
       const name = bytes("revoked");
       const [holder, waiter] = [await session(), await session()];
       await acquireLock(holder, name);
@@ -102,7 +104,7 @@ function suite(title: string, command: readonly string[] | null, missing: string
       await waiter.close();
     });
 
-    test("campaign() and observeLeaders() agree on who leads", async () => {
+    test("campaign() and observeLeaders() agree on the leader", async () => {
       const name = bytes("election");
       const [a, b] = [await session(), await session()];
       const seen: string[] = [];
@@ -117,7 +119,7 @@ function suite(title: string, command: readonly string[] | null, missing: string
       while (seen.length === 0) await client.unary(kv.range, { key: bytes("x") });
       await first.resign();
       const next = await second;
-      // An observer may miss a leader that resigns before it looks.
+      // Wait for the observer, which could miss a leader that resigns too quickly.
       await observing;
       await next.resign();
       assert.deepEqual(seen, ["a", "b"]);
@@ -125,7 +127,7 @@ function suite(title: string, command: readonly string[] | null, missing: string
       await b.close();
     });
 
-    test("keepAlive() ends when the lease is revoked", async () => {
+    test("keepAlive() returns when the lease is revoked", async () => {
       const { ID } = await client.unary(lease.grant, { TTL: 3 });
       const ttls: number[] = [];
       for await (const renewal of keepAlive(client, ID)) {
@@ -167,4 +169,4 @@ function suite(title: string, command: readonly string[] | null, missing: string
 }
 
 suite("@kvorum/client with a Go member", goEtcdCommand(), "there is no etcd on this machine");
-suite("@kvorum/client with our member", kvorumCommand(), "packages/etcd is not built");
+suite("@kvorum/client with a Kvorum member", kvorumCommand(), "packages/etcd is not built");

@@ -1,17 +1,17 @@
-/** Log lines on stderr, in zap's JSON shape, as other people's scripts know them. */
+/** Formats stderr log lines in zap's JSON format, which existing scripts expect. */
 
 import type { Terminal } from "@kvorum/command-line";
 
 export interface LogEntry {
   readonly level: "info" | "warn" | "fatal";
   readonly logger?: string;
-  /** Where in the program; free form. */
+  /** Source location, in free form. */
   readonly caller: string;
   readonly message: string;
   readonly fields: { readonly [name: string]: string | number };
 }
 
-/** One line with its newline. */
+/** Formats one log line, including the trailing newline. */
 export function logLine(terminal: Terminal, entry: LogEntry): string {
   // zap prints microseconds; the clock has milliseconds.
   const time = new Date(terminal.wallMs()).toISOString().replace("Z", "000Z");

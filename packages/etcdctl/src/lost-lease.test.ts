@@ -5,7 +5,7 @@ import { unlessLost } from "./lost-lease.ts";
 
 const leaseThat = (lost: Promise<void>) => ({ lost }) as unknown as LeaseSession;
 
-test("what a lease holds is given back, unless the lease is lost", async () => {
+test("unlessLost() runs the release unless the lease is lost", async () => {
   const held = leaseThat(new Promise<never>(() => {}));
   const broken = new Error("no connection");
   await assert.rejects(
@@ -15,7 +15,7 @@ test("what a lease holds is given back, unless the lease is lost", async () => {
   await unlessLost(leaseThat(Promise.resolve()), () => assert.fail("asked for in vain"));
 });
 
-test("a lease that ends by being given back is waited for", async () => {
+test("unlessLost() waits for a release that itself revokes the lease", async () => {
   let lose = (): void => {};
   const lost = new Promise<void>((resolve) => {
     lose = resolve;

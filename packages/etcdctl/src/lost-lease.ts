@@ -1,8 +1,9 @@
 import type { LeaseSession } from "@kvorum/client";
 
 /**
- * Gives back what a lease holds, unless the lease is lost already: then there is nothing left to give
- * back, and the member that is asked may not answer. @throws what `giveBack` throws.
+ * Calls `giveBack` to release what a lease holds, unless the lease is already lost. In that case
+ * there is nothing to release, and the member may be unresponsive.
+ * @throws any error from `giveBack`
  */
 export async function unlessLost(
   lease: LeaseSession,

@@ -1,8 +1,8 @@
-/** The etcdctl program. */
+/** The etcdctl entry point. */
 
 import { ProcessTerminal, processArguments } from "@kvorum/command-line";
 import { run } from "./run.ts";
 
-// Output is written when it is produced, so nothing is lost by not waiting for the event loop.
-// Not awaited here: a bundle of this module cannot.
+// Output is written synchronously, so exiting without draining the event loop loses nothing. The
+// promise is not awaited because the bundle cannot use top-level await.
 void run(processArguments(), new ProcessTerminal()).then((exitCode) => process.exit(exitCode));

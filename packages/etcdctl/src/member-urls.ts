@@ -1,4 +1,6 @@
-/** Peer URLs are checked before they are sent: a wrong one would have to be taken back. */
+/**
+ * Validates peer URLs before they are sent, since a change with a bad URL would have to be undone.
+ */
 
 import { quoteText } from "@kvorum/base";
 import { CommandError, ExitCode } from "@kvorum/command-line";

@@ -1,6 +1,6 @@
 /**
- * get, put and del as requests: the same flags and checks serve the commands and the lines of a
- * transaction.
+ * Builds get, put and del requests. The commands and the lines of a transaction share the same
+ * flags and validation.
  */
 
 import { parseInt64, quoteText, textToBytes, ValueError } from "@kvorum/base";
@@ -8,7 +8,7 @@ import { badArguments, badFeature, type FlagSet, type Terminal } from "@kvorum/c
 import { type Init, etcdserverpb as pb } from "@kvorum/proto";
 import { OPEN_END, prefixEnd, WHOLE_KEYSPACE } from "./key-range.ts";
 
-/** How long `del` lets the user think before it deletes a range. */
+/** How long `del` waits before deleting a range, so that the user can cancel. */
 const DELETE_DELAY_MS = 2000;
 
 const SORT_ORDERS: ReadonlyMap<string, number> = new Map([
@@ -82,7 +82,7 @@ export function rangeRequest(args: readonly string[], flags: FlagSet): Init<pb.R
   };
 }
 
-/** Reads the value from stdin when the arguments have none. */
+/** Builds a put request. Reads the value from stdin if it is not among the arguments. */
 export function putRequest(
   args: readonly string[],
   flags: FlagSet,
@@ -110,7 +110,7 @@ export function putRequest(
   };
 }
 
-/** Warns and waits before a range without `--range`. */
+/** Builds a delete request. For a range without `--range`, prints a warning and waits first. */
 export async function deleteRequest(
   args: readonly string[],
   flags: FlagSet,

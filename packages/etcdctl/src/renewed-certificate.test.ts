@@ -19,7 +19,7 @@ import { runWords } from "./testing/scripted-terminal.ts";
 
 const plain = { serverName: "", isPlain: true, isVerified: true };
 
-test("a command that goes on shows the certificate that took the place of its first one", {
+test("a running command presents the new client certificate after rotation", {
   skip: skipWithout("openssl"),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "etcdctl-renewal" });
@@ -60,7 +60,7 @@ test("a command that goes on shows the certificate that took the place of its fi
   }
 });
 
-test("certificates stay in use while one of their files is away", {
+test("the previous certificates stay in use while one of their files is missing", {
   skip: skipWithout("openssl"),
 }, () => {
   using directory = TemporaryDirectory.create({ name: "etcdctl-half-renewed" });

@@ -12,7 +12,7 @@ test("run() prints the version without a server", async () => {
   assert.deepEqual([exit, stdout, stderr], [0, "etcdctl version: 3.7.1\nAPI version: 3.7\n", ""]);
 });
 
-test("version tells people, and only them, that it is Kvorum's", async () => {
+test("version prints the Kvorum note only on an interactive terminal", async () => {
   const terminal = new ScriptedTerminal();
   terminal.isInteractive = true;
   await run(["version"], terminal);
@@ -65,14 +65,14 @@ test("run() suggests similar names", async () => {
   );
 });
 
-test("run() finds the command behind global flags, and takes the value of an unknown one", async () => {
+test("run() finds the command after global flags and assumes that unknown flags take a value", async () => {
   const version = await runWords(["--endpoints", "a", "-w", "json", "--hex", "version"]);
   assert.equal(version.exit, 0);
   const unknown = await runWords(["--prefix", "get", "foo"]);
   assert.match(unknown.stderr, /^Error: unknown command "foo"/);
 });
 
-test("run() answers flag errors with usage on stderr", async () => {
+test("run() prints usage to stderr on flag errors", async () => {
   const { exit, stdout, stderr } = await runWords(["get", "a", "--nosuchflag"]);
   assert.equal(exit, 1);
   assert.equal(stdout, "");
@@ -84,7 +84,7 @@ test("run() answers flag errors with usage on stderr", async () => {
   );
 });
 
-test("run() refuses wrong positionals before anything else", async () => {
+test("run() validates positional arguments first", async () => {
   const cases: [string[], string][] = [
     [["put"], "put command needs 1 argument and input from stdin or 2 arguments"],
     [["put", "onlykey"], "put command needs 1 argument and input from stdin or 2 arguments"],
@@ -143,7 +143,7 @@ test("run() refuses wrong positionals before anything else", async () => {
   }
 });
 
-test("run() gives features that do not exist code 4", async () => {
+test("run() exits with code 4 for unsupported features", async () => {
   const cases: [string[], string][] = [
     [["get", "a", "--order=WRONG"], "bad sort order WRONG"],
     [["get", "a", "--sort-by=WRONG"], "bad sort target WRONG"],
@@ -158,7 +158,7 @@ test("run() gives features that do not exist code 4", async () => {
   }
 });
 
-test("run() reports settings that cannot work", async () => {
+test("run() reports invalid settings", async () => {
   const cases: [string[], number, string][] = [
     [["--endpoints=", "get", "x"], 2, "etcdclient: no available endpoints"],
     [["--cert", "", "get", "x"], 128, "empty string is passed to --cert option"],
@@ -176,7 +176,7 @@ test("run() reports settings that cannot work", async () => {
   }
 });
 
-test("run() warns before it deletes a range, and waits", async () => {
+test("run() warns and waits before deleting a range", async () => {
   const { stderr, terminal } = await runWords(["--endpoints=", "del", "a1", "a3"]);
   assert.deepEqual(terminal.slept, [2000]);
   assert.match(
@@ -189,7 +189,7 @@ test("run() warns before it deletes a range, and waits", async () => {
   );
 });
 
-test("run() takes values from the environment where there is no flag", async () => {
+test("run() reads a value from the environment if the flag is absent", async () => {
   const both = await runWords(["get", "x", "-w", "bogus", "--endpoints="], {
     env: { ETCDCTL_WRITE_OUT: "json", ETCDCTL_ENDPOINTS: "" },
   });
@@ -198,7 +198,7 @@ test("run() takes values from the environment where there is no flag", async () 
   assert.equal(format.stderr, "Error: unsupported output format\n");
 });
 
-test("run() warns of unknown variables and goes on", async () => {
+test("run() warns about unknown environment variables and continues", async () => {
   const { stderr } = await runWords(["--endpoints=", "get", "x"], {
     env: { ETCDCTL_FOO: "1", ETCDCTL_API: "3", ETCDCTL_WATCH_KEY: "k", OTHER: "x" },
   });
@@ -211,7 +211,7 @@ test("run() warns of unknown variables and goes on", async () => {
   assert.equal(lines[2], "Error: etcdclient: no available endpoints");
 });
 
-test("run() drops unparsable variables for the type's zero value", async () => {
+test("run() uses the type's zero value for an unparsable environment variable", async () => {
   const { stderr } = await runWords(["--debug", "--endpoints=", "get", "x"], {
     env: { ETCDCTL_DIAL_TIMEOUT: "zz", ETCDCTL_INSECURE_TRANSPORT: "zz" },
   });
@@ -221,7 +221,7 @@ test("run() drops unparsable variables for the type's zero value", async () => {
   assert.match(stderr, /^ETCDCTL_COMMAND_TIMEOUT=5s$/m);
 });
 
-test("run() keeps the default command timeout where its variable has no unit", async () => {
+test("run() keeps the default command timeout if its environment variable has no unit", async () => {
   const { stderr } = await runWords(["--debug", "--endpoints=", "get", "x"], {
     env: { ETCDCTL_COMMAND_TIMEOUT: "10" },
   });
@@ -232,7 +232,7 @@ test("run() keeps the default command timeout where its variable has no unit", a
   assert.match(stderr, /^ETCDCTL_COMMAND_TIMEOUT=5s$/m);
 });
 
-test("run() lets --cluster of endpoint commands come from the environment, no local flag", async () => {
+test("run() reads the inherited --cluster flag from the environment, but not local flags", async () => {
   const { stderr } = await runWords(["--endpoints=", "endpoint", "status", "--debug"], {
     env: { ETCDCTL_CLUSTER: "true", ETCDCTL_REV: "3" },
   });
@@ -246,18 +246,18 @@ test("run() honours ETCDCTL_API", async () => {
   assert.deepEqual([four.exit, four.stderr], [1, "unsupported API version 4\n"]);
   const two = await runWords(["--version"], { env: { ETCDCTL_API: "2" } });
   assert.equal(two.stdout, "etcdctl version: 3.7.1\nAPI version: 2\n");
-  // A command that only the v2 API has needs no variable.
+  // A v2-only command does not need ETCDCTL_API.
   assert.equal((await runWords(["mkdir"])).stderr, "Error:  key required\n");
 });
 
-test("run() lists every option for options", async () => {
+test("the options command lists the global flags", async () => {
   const { exit, stdout } = await runWords(["options"]);
   assert.equal(exit, 0);
   assert.match(stdout, /^The following options can be passed to any command:\n\n/);
   assert.match(stdout, /--endpoints=\[127\.0\.0\.1:2379\]/);
 });
 
-test("run() can load every command of the table", async () => {
+test("run() can load every command in the command table", async () => {
   for (const command of root.subcommands!) {
     for (const leaf of command.subcommands ?? [command]) {
       assert.equal(typeof (await leaf.load!()), "function", `${command.name} ${leaf.name}`);
@@ -265,7 +265,7 @@ test("run() can load every command of the table", async () => {
   }
 });
 
-test("run() leaves the value of a flag to the shell's completion", async () => {
+test("run() leaves flag values to the shell's default completion", async () => {
   assert.equal((await runWords(["__complete", "--cacert", "ca"])).stdout, ":0\n");
   assert.match((await runWords(["__complete", "--debug", "mem"])).stdout, /^member\t.*\n:4\n$/);
 });

@@ -1,4 +1,7 @@
-/** Runs etcdctl, from arguments to an exit code. The terminal is its only access to the process. */
+/**
+ * Runs etcdctl on the given arguments and returns an exit code. It accesses the process only
+ * through the Terminal.
+ */
 
 import { dispatch, ExitCode, helpText, type Terminal, type Tool } from "@kvorum/command-line";
 import { root } from "./command-table.ts";
@@ -15,7 +18,7 @@ const etcdctl: Tool = {
   rejectsUnknownSubcommands: false,
 };
 
-/** Never throws for user errors. */
+/** Runs a command line and returns its exit code. Never throws for user errors. */
 export async function run(words: readonly string[], terminal: Terminal): Promise<number> {
   const apiVersion = terminal.env[API_VARIABLE] ?? "";
   if (apiVersion === "2" || (apiVersion === "" && hasV2Command(words))) {

@@ -5,7 +5,7 @@ import { etcdserverpb as pb } from "@kvorum/proto";
 import { ScriptedMember } from "./testing/scripted-member.ts";
 import { runWords } from "./testing/scripted-terminal.ts";
 
-test("a dial timeout of zero, or one that does not parse, is no limit", async () => {
+test("a zero or unparsable dial timeout means no timeout", async () => {
   await using member = await ScriptedMember.start({
     "/etcdserverpb.Lease/LeaseLeases": (call) => call.respond(pb.encodeLeaseLeasesResponse({})),
   });
@@ -16,7 +16,7 @@ test("a dial timeout of zero, or one that does not parse, is no limit", async ()
   assert.deepEqual([variable.exit, variable.stdout], [0, "found 0 leases\n"]);
 });
 
-test("files that are no certificate and key are told before anybody connects", async () => {
+test("invalid certificate and key files are reported before connecting", async () => {
   const file = fileURLToPath(import.meta.url);
   const { exit, stderr } = await runWords(["get", "a", `--cert=${file}`, `--key=${file}`]);
   assert.deepEqual(

@@ -1,7 +1,7 @@
 /**
- * One command's way to the cluster: settings from flags and environment, then clients, then
- * output. Settings are checked in etcdctl's order: environment, TLS and login, output format; the
- * first call connects.
+ * A command's session with the cluster: its settings from flags and environment variables, its
+ * clients, and its output. Settings are validated in the same order as in Go's etcdctl:
+ * environment, TLS and login, output format. The connection is opened on the first call.
  */
 
 import {
@@ -45,17 +45,23 @@ export interface Session {
   readonly flags: FlagSet;
   readonly format: OutputFormat;
   readonly isHex: boolean;
-  /** `--endpoints`, or what discovery found. */
+  /** The endpoints from `--endpoints` or from discovery. */
   readonly endpoints: readonly string[];
-  /** Deadline of short commands. */
+  /** Timeout for short-running commands. */
   readonly commandTimeoutMs: number;
-  /** The files as they are now: they may be renewed while a command runs. Null: no TLS asked for. */
+  /**
+   * Reads the current TLS files, which may be rotated while a command runs. Null if TLS is not
+   * configured.
+   */
   readonly tls: ReadTls | null;
-  /** A client of the session's endpoints, or of others; logged in. The session closes it. */
+  /**
+   * Returns a logged-in client for the given endpoints, by default the session's. The session
+   * closes it.
+   */
   client(options?: { endpoints?: readonly string[]; logger?: string }): Promise<Client>;
   /**
-   * For commands that wait without a deadline: a client that has reached a server, which must not
-   * take longer than `--dial-timeout`.
+   * Returns a client that has connected to a server within `--dial-timeout`. For commands that then
+   * wait without a deadline.
    */
   connectedClient(options?: { logger?: string }): Promise<Client>;
   display(rendering: Rendering): void;
@@ -63,9 +69,9 @@ export interface Session {
 }
 
 export interface SessionOptions {
-  /** Variables beyond flags that the command reads itself. */
+  /** Additional environment variables that the command reads directly. */
   readonly knownVariables?: readonly string[];
-  /** The command loops over `--endpoints` itself and does without discovery. */
+  /** Skips discovery, for commands that iterate over `--endpoints` themselves. */
   readonly usesRawEndpoints?: boolean;
 }
 
@@ -107,7 +113,7 @@ export async function openSession(
   return new OpenSession({ ...connection, terminal, flags, format });
 }
 
-/** Runs the body with a session and closes it whatever happens. */
+/** Runs `body` with a session and always closes the session afterwards. */
 export async function withSession(
   call: CommandCall,
   body: (session: Session) => Promise<number>,
@@ -122,8 +128,8 @@ export async function withSession(
 }
 
 /**
- * Runs the body with a session and its client; what a call fails with becomes etcdctl's error.
- * @param body - its options hold the deadline of short commands.
+ * Runs `body` with a session and its client, and converts a failed call into an etcdctl error.
+ * @param body - its `options` argument carries the timeout for short-running commands.
  */
 export async function withClient(
   call: CommandCall,
@@ -197,7 +203,10 @@ class OpenSession implements Session {
   }
 }
 
-/** @throws CommandError when that takes longer than `--dial-timeout`. */
+/**
+ * Waits until the client is connected.
+ * @throws CommandError if that takes longer than `--dial-timeout`.
+ */
 export async function reachServer(client: Client, flags: FlagSet): Promise<void> {
   try {
     await client.connect({ timeoutMs: dialLimitMs(flags) });
@@ -208,7 +217,7 @@ export async function reachServer(client: Client, flags: FlagSet): Promise<void>
   }
 }
 
-/** How long it may take to reach a server, and to log in; null: as long as it takes. */
+/** Returns the timeout for connecting and logging in, or null for no timeout. */
 export function dialLimitMs(flags: FlagSet): number | null {
   const limitMs = flags.durationMs("dial-timeout");
   return limitMs > 0 ? limitMs : null;
@@ -235,7 +244,10 @@ export function clientOptions(
   };
 }
 
-/** A client that is logged in. `register` gets it before anything can fail, to close it. */
+/**
+ * Creates a logged-in client. Passes it to `register` before logging in, so that the caller can
+ * close it on failure.
+ */
 export async function openClient(options: {
   terminal: Terminal;
   flags: FlagSet;
@@ -318,13 +330,14 @@ function tlsSettings(flags: FlagSet, serverName: string): ReadTls | null {
 }
 
 /**
- * Reads the TLS configuration that options ask for; null if they ask for none. The result reads it again,
- * and gives what it gave before while the files cannot be used, as when only one of a pair is replaced yet.
+ * Reads the TLS configuration from `options`, or returns null if TLS is not requested. The returned
+ * function re-reads the files. While they are unusable, for example halfway through replacing a key
+ * pair, it returns the last valid configuration.
  *
- * @throws CommandError for files that are missing or come without their other half.
+ * @throws CommandError if a file is missing, or if only one of certificate and key is set.
  */
 export function readTlsSettings(options: {
-  /** Certificate, key, bundle of authorities: paths, or "". */
+  /** Paths of the certificate, key and CA bundle; "" if unset. */
   files: readonly [cert: string, key: string, ca: string];
   serverName: string;
   isPlain: boolean;
@@ -355,13 +368,13 @@ const ERRNO_TEXTS: { readonly [code: string]: string } = {
   EROFS: "read-only file system",
 };
 
-/** A failed system call in the words that Go uses for it. */
+/** Returns Go's error message for a failed system call. */
 export function errnoText(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   return ERRNO_TEXTS[(error as NodeJS.ErrnoException).code ?? ""] ?? error.message;
 }
 
-/** Name and password, or a token, as the options give them; asks for a missing password. */
+/** Returns the token or the name and password from `options`. Prompts for a missing password. */
 export async function readCredentials(
   terminal: Terminal,
   options: { user: string; password: string; token: string; prompt: string },
@@ -390,7 +403,7 @@ function showSettings(call: CommandCall): void {
 }
 
 /**
- * The client URLs of all members, by member id: what `--cluster` means.
+ * Returns the client URLs of all members, ordered by member ID. Implements `--cluster`.
  *
  * @throws CommandError
  */

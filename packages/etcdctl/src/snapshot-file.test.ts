@@ -16,20 +16,20 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(root, { recursive: true, force: true }));
 
-/** As a server sends it: the database, then its checksum. */
+/** Returns a snapshot as a server sends it: the database followed by its checksum. */
 function snapshotOf(fill: number): Buffer {
   const database = Buffer.alloc(1024, fill);
   return Buffer.concat([database, createHash("sha256").update(database).digest()]);
 }
 
-test("SnapshotFile keeps two runs that save to one name apart", () => {
+test("SnapshotFile isolates two concurrent saves to the same path", () => {
   const [one, other] = [snapshotOf(1), snapshotOf(2)];
   const slow = new SnapshotFile(path);
   slow.write(one.subarray(0, 700));
   const failing = new SnapshotFile(path);
   failing.write(other.subarray(0, 100));
   failing.close();
-  // The checksum comes in pieces, too.
+  // The checksum is also split across chunks.
   for (const [start, end] of [
     [700, 1030],
     [1030, 1031],
@@ -46,7 +46,7 @@ test("SnapshotFile keeps two runs that save to one name apart", () => {
   assert.equal(statSync(path).mode & 0o777, 0o600);
 });
 
-test("SnapshotFile refuses what is cut or damaged and leaves nothing", () => {
+test("SnapshotFile rejects truncated or corrupt data and leaves no file behind", () => {
   const damaged = snapshotOf(1);
   damaged[500] = 7;
   for (const [bytes, message] of [
@@ -66,7 +66,7 @@ test("SnapshotFile refuses what is cut or damaged and leaves nothing", () => {
   }
 });
 
-test("SnapshotFile refuses the name of a directory before anything arrives", () => {
+test("SnapshotFile rejects a directory path before any data is written", () => {
   assert.throws(() => new SnapshotFile(root), {
     message: `could not save to ${root}: it is a directory`,
     exitCode: 5,
@@ -74,7 +74,7 @@ test("SnapshotFile refuses the name of a directory before anything arrives", () 
   assert.deepEqual(readdirSync(root), []);
 });
 
-test("SnapshotFile takes the place of no pipe or device", {
+test("SnapshotFile does not replace a pipe or device", {
   skip: process.platform === "win32",
 }, () => {
   execFileSync("mkfifo", [path]);

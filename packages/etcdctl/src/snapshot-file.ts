@@ -1,6 +1,6 @@
 /**
- * The file that `snapshot save` writes: complete under its own name or not there. Until then it is
- * a part file that no other run shares.
+ * Atomically writes the output file of `snapshot save`. Data goes to a uniquely named `.part` file,
+ * which is renamed to the final path once it is complete.
  */
 
 import { createHash, randomBytes } from "node:crypto";
@@ -9,24 +9,27 @@ import { CommandError, ExitCode } from "@kvorum/command-line";
 import { errnoText } from "./session.ts";
 
 const PRIVATE_MODE = 0o600;
-/** The SHA-256 that follows the database, whose size is a multiple of a sector's. */
+/**
+ * Size of the SHA-256 that follows the database. The database size is a multiple of the sector
+ * size.
+ */
 const CHECKSUM_BYTES = 32;
 const SECTOR_BYTES = 512;
 
 export class SnapshotFile {
-  /** Of the part file. */
+  /** Path of the temporary `.part` file. */
   readonly partPath: string;
   readonly #path: string;
   readonly #descriptor: number;
   readonly #hash = createHash("sha256");
-  /** The last bytes so far: the checksum, if nothing follows. */
+  /** The last bytes received. They are the checksum if no more data follows. */
   #tail: Uint8Array = new Uint8Array(0);
   #sizeBytes = 0;
   #state: "open" | "saved" | "closed" = "open";
 
-  /** @throws CommandError, as all methods do, with the code of an interruption. */
+  /** @throws CommandError with the Interrupted exit code, as do all methods. */
   constructor(path: string) {
-    // Better now than when everything has arrived, or than a file in the place of /dev/null.
+    // Check up front to fail before the download and to avoid replacing a device such as /dev/null.
     const obstacle = obstacleAt(path);
     if (obstacle !== null) throw interrupted(`could not save to ${path}: it is ${obstacle}`);
     this.#path = path;
@@ -57,7 +60,7 @@ export class SnapshotFile {
     this.#tail = unhashed.subarray(end);
   }
 
-  /** Compares the checksum and makes the contents durable. */
+  /** Verifies the checksum and fsyncs the file. */
   finish(): void {
     if (this.#sizeBytes % SECTOR_BYTES !== CHECKSUM_BYTES) {
       throw interrupted(`sha256 checksum not found [bytes: ${this.#sizeBytes}]`);
@@ -72,7 +75,7 @@ export class SnapshotFile {
     attempt("could not fsync snapshot", () => fsyncSync(this.#descriptor), `sync ${this.partPath}`);
   }
 
-  /** Gives the file its name. */
+  /** Renames the part file to the final path. */
   publish(): void {
     attempt(
       `could not rename ${this.partPath} to ${this.#path}`,
@@ -82,7 +85,7 @@ export class SnapshotFile {
     this.#state = "saved";
   }
 
-  /** Removes what was not published. */
+  /** Closes the file, and removes it if it was not published. */
   close(): void {
     if (this.#state === "closed") return;
     closeSync(this.#descriptor);
@@ -91,14 +94,14 @@ export class SnapshotFile {
   }
 }
 
-/** What is there and must not be replaced. */
+/** Describes the entry at `path` if it must not be replaced. Returns null otherwise. */
 function obstacleAt(path: string): string | null {
   try {
     const status = statSync(path, { throwIfNoEntry: false });
     if (status === undefined || status.isFile()) return null;
     return status.isDirectory() ? "a directory" : "a device, pipe or socket";
   } catch {
-    // Opening the part file tells what is wrong.
+    // Opening the part file will report the error.
     return null;
   }
 }

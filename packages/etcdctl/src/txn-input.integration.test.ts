@@ -1,4 +1,4 @@
-/** What `etcdctl txn` makes of input that ends early, from a pipe and from a file. */
+/** Tests how `etcdctl txn` handles truncated input from a pipe and from a file. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -11,7 +11,7 @@ import { kvorumCommand, startMember } from "./testing/member-process.ts";
 const command = kvorumCommand();
 const main = new URL("./main.js", import.meta.url).pathname;
 
-test("txn writes nothing when its pipe ends early, and takes a file without its last lines", {
+test("txn writes nothing if its pipe closes early, but accepts a file without trailing blank lines", {
   skip: command === null ? "packages/etcd is not built" : false,
 }, async () => {
   const directory = mkdtempSync(join(tmpdir(), "kvorum-txn-"));

@@ -5,7 +5,7 @@ import { invalidInput } from "@kvorum/command-line";
 
 /** Matches a statement up to its first unclosed quote. */
 const beforeOpenQuote = {
-  // As in splitWords(), a quote only counts at the start of a word.
+  // As in splitWords(), a quote is special only at the start of a word.
   request: /^(?:\s+|"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*)*/s,
   // Only the key and the value are strings. Text after the value is ignored.
   comparison:
@@ -48,7 +48,10 @@ export function readStatement(
   }
 }
 
-/** Go's double-quoted strings cannot contain a line break. One after a backslash stays invalid. */
+/**
+ * Escapes line breaks, which Go's double-quoted strings cannot contain. A line break after a
+ * backslash stays invalid.
+ */
 function escapeLineBreaks(content: string): string {
   return content.replace(/\\.|\n/gs, (match) => (match === "\n" ? "\\n" : match));
 }

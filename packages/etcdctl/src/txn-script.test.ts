@@ -28,7 +28,7 @@ async function refusal(input: string): Promise<{ message: string; exitCode: numb
   assert.fail("accepted");
 }
 
-test("readTransaction() reads three sections and asks for each", async () => {
+test("readTransaction() reads three sections and prompts for each", async () => {
   const { request, prompts } = await read(
     'mod("key1") = "0"\nval("k") != `v`\n\nput key1 "a b"\nget key1 --prefix\n\ndel k --from-key\n\n',
   );
@@ -47,12 +47,12 @@ test("readTransaction() reads three sections and asks for each", async () => {
   assert.deepEqual(decoded.failure[0]!.requestDeleteRange?.rangeEnd, Uint8Array.of(0));
 });
 
-test("readTransaction() takes blank lines as the end of a section", async () => {
+test("readTransaction() treats a whitespace-only line as the end of a section", async () => {
   const { request } = await read("   \n\t\n \n");
   assert.deepEqual(request, { compare: [], success: [], failure: [] });
 });
 
-test("readTransaction() refuses with the reference's words and codes", async () => {
+test("readTransaction() rejects bad input with etcd's error messages and exit codes", async () => {
   const cases: [string, string, number][] = [
     ['mod"t1" > "0"\n\n\n\n', 'malformed comparison: mod"t1" > "0"', 3],
     ['mod("t1") > 0\n', 'malformed comparison: mod("t1") > 0; got mod("t1") > ""', 3],
@@ -94,7 +94,7 @@ test("readTransaction() shows the usage for a bad flag", async () => {
   assert.equal(terminal.stderr, "usage of get\n");
 });
 
-test("parseComparison() knows every target and operator, exact to 64 bits", () => {
+test("parseComparison() supports every target and operator with 64-bit precision", () => {
   const targets: [string, keyof pb.Compare, number][] = [
     ["ver", "version", pb.CompareTarget.VERSION],
     ["version", "version", pb.CompareTarget.VERSION],
@@ -122,7 +122,7 @@ test("parseComparison() knows every target and operator, exact to 64 bits", () =
   assert.throws(() => parseComparison('mod("k") == "1"'), { exitCode: 3 });
 });
 
-test("readTransaction() takes a file whose last lines an editor has dropped", async () => {
+test("readTransaction() accepts a file whose trailing blank lines were removed", async () => {
   const read = (input: string) =>
     readTransaction(new ScriptedTerminal({ input }), {
       prompt: () => {},

@@ -88,7 +88,7 @@ const OPERATORS: ReadonlyMap<string, number> = new Map([
   ["<", pb.CompareResult.LESS],
 ]);
 
-/** `target("key") op "value"`; whatever follows the value is ignored. */
+/** Parses `target("key") op "value"`. Anything after the value is ignored. */
 export function parseComparison(line: string): Init<pb.Compare> {
   const parenthesis = line.indexOf("(");
   if (parenthesis < 0) throw invalidInput(`malformed comparison: ${line}`);
@@ -164,7 +164,7 @@ const REQUEST_FLAGS: { readonly [command: string]: readonly FlagSpec[] } = {
   del: delFlags,
 };
 
-/** `get`, `put` or `del` with the flags and arguments of those commands. */
+/** Parses a `get`, `put` or `del` request, with the same flags and arguments as the command. */
 async function parseRequest(
   line: string,
   terminal: Terminal,

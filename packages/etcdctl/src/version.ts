@@ -1,2 +1,2 @@
-/** The etcd release whose behaviour this is. */
+/** The etcd release that this etcdctl is compatible with. */
 export const VERSION = "3.7.1";

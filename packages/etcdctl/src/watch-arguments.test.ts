@@ -4,7 +4,7 @@ import { checkWatchEnvironment, watchArguments } from "./watch-arguments.ts";
 
 const none = { key: "", rangeEnd: "" };
 
-test("watchArguments() splits key, end and program", () => {
+test("watchArguments() splits the key, range end and command", () => {
   assert.deepEqual(watchArguments(["k"], null, none), { key: "k", rangeEnd: null, command: null });
   assert.deepEqual(watchArguments(["a", "b", "c"], null, none), {
     key: "a",
@@ -27,7 +27,7 @@ test("watchArguments() takes the key from the environment", () => {
   });
 });
 
-test("watchArguments() refuses with the reference's words", () => {
+test("watchArguments() rejects bad arguments with etcdctl's error messages", () => {
   const refused = (words: string[], dashAt: number | null, environment: typeof none) => {
     try {
       watchArguments(words, dashAt, environment);
@@ -47,7 +47,7 @@ test("watchArguments() refuses with the reference's words", () => {
   );
 });
 
-test("checkWatchEnvironment() refuses an end without a key", () => {
+test("checkWatchEnvironment() rejects a range end without a key", () => {
   assert.throws(() => checkWatchEnvironment({ key: "", rangeEnd: "wz" }), {
     message: 'ETCDCTL_WATCH_KEY is empty but got ETCDCTL_WATCH_RANGE_END="wz"',
     exitCode: 128,

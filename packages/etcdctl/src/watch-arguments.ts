@@ -1,13 +1,13 @@
-/** What `watch` is told: key, end and program, from arguments and environment. */
+/** The key, range end and command for `watch`, taken from the arguments and the environment. */
 
 import { quoteText } from "@kvorum/base";
 import { badArguments } from "@kvorum/command-line";
 
 export interface WatchArguments {
   readonly key: string;
-  /** Null without one. */
+  /** Null if no range end was given. */
   readonly rangeEnd: string | null;
-  /** The program to run for each event, with its arguments. */
+  /** The command to run for each event, with its arguments. */
   readonly command: readonly [string, ...string[]] | null;
 }
 
@@ -17,7 +17,7 @@ export interface WatchEnvironment {
   readonly rangeEnd: string;
 }
 
-/** @throws CommandError when only the end is set. */
+/** @throws CommandError if only the range end is set. */
 export function checkWatchEnvironment(environment: WatchEnvironment): void {
   if (environment.key === "" && environment.rangeEnd !== "") {
     throw badArguments(
@@ -27,7 +27,7 @@ export function checkWatchEnvironment(environment: WatchEnvironment): void {
 }
 
 /**
- * @param dashAt - how many of the words stood before `--`; null without one
+ * @param dashAt - the number of arguments before `--`, or null if there is no `--`
  * @throws CommandError
  */
 export function watchArguments(

@@ -1,6 +1,7 @@
 /**
- * Splits a line of a transaction script or of an interactive watch into words: in double quotes
- * with Go's escapes, in single quotes word for word, otherwise up to the next blank.
+ * Splits a line of a transaction script or an interactive watch into arguments. Double-quoted
+ * arguments use Go's escapes, single-quoted arguments are literal, and unquoted arguments end at
+ * whitespace.
  */
 
 import { unquote } from "@kvorum/base";
@@ -8,7 +9,7 @@ import { invalidInput } from "@kvorum/command-line";
 
 const WORD = /"(?:[^"\\]|\\.)*"|'[^']*'|[^'"\s]\S*/gs;
 
-/** @throws CommandError for a double-quoted word with a bad escape. */
+/** @throws CommandError if a double-quoted argument contains an invalid escape. */
 export function splitWords(line: string): string[] {
   return (line.match(WORD) ?? []).map((word) => {
     if (word.startsWith("'")) return word.slice(1, -1);

@@ -1,4 +1,4 @@
-/** The members of a cluster change their program one by one, while it is written to. */
+/** Rolling replacement of each member's server binary while the cluster is under write load. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,7 +7,7 @@ import type { etcdserverpb } from "@kvorum/proto";
 import { type Cluster, type ClusterMember, type ServerCommand, withCluster } from "@kvorum/testkit";
 import { bytes, DataOwner, go, goFlags, kvorum, skipWithoutBoth } from "./testing/data-owner.ts";
 
-test("members of a Go cluster are replaced one by one under load, and go back one by one", {
+test("members of a Go cluster are replaced one by one under load, then rolled back", {
   skip: skipWithoutBoth,
 }, async () => {
   await withCluster({ programs: [go!, go!, go!], flags: goFlags }, async (cluster) => {
@@ -16,7 +16,8 @@ test("members of a Go cluster are replaced one by one under load, and go back on
     for (const member of cluster.members) {
       await replace(cluster, member, kvorum!, load);
       if (member === cluster.members[1]) {
-        // While a Go member is left the cluster's version is its own, and others may go back.
+        // While a Go member remains, the cluster stays at its version, so other members can roll
+        // back.
         await cluster.agreement();
         await load.settled(20);
         await replace(cluster, member, go!, load);
@@ -27,7 +28,8 @@ test("members of a Go cluster are replaced one by one under load, and go back on
     await load.end();
     const { hash, revision } = await cluster.agreement();
     const before = await Promise.all(cluster.members.map((one) => new DataOwner(one).state()));
-    // All are ours now: the cluster's version has risen, so all go back together.
+    // Every member now runs Kvorum and the cluster version has increased, so all must roll back
+    // together.
     await Promise.all(cluster.members.map((member) => member.kill()));
     for (const member of cluster.members) new DataOwner(member).handBack("--target-version", "3.4");
     for (const member of cluster.members) {
@@ -60,7 +62,7 @@ async function replace(
   await load.settled(20);
 }
 
-/** One writer after another on each member that runs. Counts what was acknowledged. */
+/** Runs one sequential writer per running member and records the acknowledged writes. */
 class Load {
   readonly #members: readonly ClusterMember[];
   readonly #acknowledged = new Map<string, string>();
@@ -73,24 +75,24 @@ class Load {
     this.#writers = members.map((member, i) => this.#write(member, i));
   }
 
-  /** Resolves when this many more writes were acknowledged. */
+  /** Resolves after `count` more writes have been acknowledged. */
   async settled(count: number): Promise<void> {
     const target = this.#acknowledged.size + count;
     const deadlineMs = performance.now() + 180_000;
     while (this.#acknowledged.size < target) {
-      assert.ok(performance.now() < deadlineMs, "the cluster takes no writes");
+      assert.ok(performance.now() < deadlineMs, "the cluster is not accepting writes");
       await new Promise((resolve) => setTimeout(resolve, 10));
     }
   }
 
-  /** Its member is not written to meanwhile. */
+  /** Runs `body` with writes to `member` suspended. */
   async without(member: ClusterMember, body: () => Promise<void>): Promise<void> {
     this.#resting = member;
     await body();
     this.#resting = null;
   }
 
-  /** Stops writing; every acknowledged write must be there, on every member. */
+  /** Stops writing and checks that every member has every acknowledged write. */
   async end(): Promise<void> {
     this.#hasEnded = true;
     await Promise.all(this.#writers);
@@ -116,7 +118,7 @@ class Load {
         await owner.put(key, `value ${i}`);
         this.#acknowledged.set(key, `value ${i}`);
       } catch {
-        // Not acknowledged: a member or the leader was just killed. The next one tells.
+        // Not acknowledged: a member or the leader was just killed. Continue with the next write.
         await new Promise((resolve) => setTimeout(resolve, 20));
       }
     }

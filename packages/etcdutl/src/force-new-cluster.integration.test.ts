@@ -1,4 +1,6 @@
-/** A cluster of three is lost but for one member, which goes on alone. */
+/**
+ * A three-member cluster loses two members, and the survivor continues as a single-member cluster.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +10,7 @@ import { DataOwner, go, kvorum, skipWithoutBoth } from "./testing/data-owner.ts"
 
 for (const founder of ["kvorum", "go"] as const) {
   test(
-    `--force-new-cluster keeps one member of three of ${founder}, with all data and ids`,
+    `--force-new-cluster keeps one of three ${founder} members, with all data and IDs`,
     {
       skip: kvorum === null ? "packages/etcd is not built" : founder === "go" && skipWithoutBoth,
     },

@@ -42,14 +42,14 @@ async function etcdutl(
   return { stdout: terminal.stdout, stderr: terminal.stderr, exitCode };
 }
 
-/** What a command that succeeds prints. */
+/** Runs a command that must succeed and returns its stdout. */
 async function printed(...words: readonly string[]): Promise<string> {
   const { stdout, stderr, exitCode } = await etcdutl(...words);
   assert.equal(exitCode, 0, stderr);
   return stdout;
 }
 
-/** The last line of a command that fails, without `Error: `. */
+/** Runs a command that must fail and returns its last line, without `Error: `. */
 async function refusal(exitCode: number, ...words: readonly string[]): Promise<string> {
   const result = await etcdutl(...words);
   assert.equal(result.exitCode, exitCode, `${result.stdout}${result.stderr}`);
@@ -61,7 +61,7 @@ async function refusal(exitCode: number, ...words: readonly string[]): Promise<s
 let directoriesCount = 0;
 const fresh = (): string => join(root, `target-${++directoriesCount}`);
 
-test("snapshot status counts keys that exist, in every format, for files of either kind", async () => {
+test("snapshot status counts live keys, in every output format, for both database formats", async () => {
   const text = await printed("snapshot", "status", sample.snapshot);
   assert.match(text, /^[0-9a-f]+, 7, 4, \d+ kB, 3\.7\.0\n$/);
   const json = JSON.parse(await printed("snapshot", "status", sample.snapshot, "-w", "json"));
@@ -76,7 +76,7 @@ test("snapshot status counts keys that exist, in every format, for files of eith
   assert.deepEqual({ ...ofStore, totalSize: 0 }, { ...json, totalSize: 0 });
 });
 
-test("snapshot status refuses what is none, by cause, and names the place of damage", async () => {
+test("snapshot status reports why a file is invalid and the offset of any corruption", async () => {
   const { snapshot } = sample;
   assert.equal(
     await refusal(128, "snapshot", "status"),
@@ -107,7 +107,7 @@ test("snapshot status refuses what is none, by cause, and names the place of dam
   );
 });
 
-test("hashkv gives the server's hash, at any revision, and leaves the file as it is", async () => {
+test("hashkv prints the server's hash at any revision and leaves the file unchanged", async () => {
   const before = readFileSync(sample.snapshot);
   const own = join(sample.dataDirectory, "member/snap/kvorum.mdb");
   for (const path of [sample.snapshot, own]) {
@@ -128,7 +128,7 @@ test("hashkv gives the server's hash, at any revision, and leaves the file as it
   assert.match(await refusal(2, "hashkv", cut), /^invalid database: .*cut\.db at offset/);
 });
 
-test("snapshot restore makes a directory whose database holds the same keys", async () => {
+test("snapshot restore creates a data directory with the same keys", async () => {
   const directory = fresh();
   mkdirSync(directory);
   mkdirSync(join(directory, "lost+found"));
@@ -153,7 +153,7 @@ test("snapshot restore makes a directory whose database holds the same keys", as
   );
 });
 
-test("snapshot restore builds a log that has its place inside the data directory there", async () => {
+test("snapshot restore supports a WAL directory inside the data directory", async () => {
   for (const place of ["wal", "member/log"]) {
     const directory = fresh();
     const words = ["--data-dir", directory, "--wal-dir", join(directory, place)];
@@ -166,7 +166,7 @@ test("snapshot restore builds a log that has its place inside the data directory
   }
 });
 
-test("snapshot restore raises the revision and compacts what lies below", async () => {
+test("snapshot restore bumps the revision and compacts earlier revisions", async () => {
   const directory = fresh();
   const bump = ["--bump-revision", "1000", "--mark-compacted"];
   await printed("snapshot", "restore", sample.snapshot, "--data-dir", directory, ...bump);
@@ -184,7 +184,7 @@ test("snapshot restore raises the revision and compacts what lies below", async 
   }
 });
 
-test("snapshot restore checks flags, targets and file in order, in etcd's words", async () => {
+test("snapshot restore validates flags, targets and the file in order, with etcd's error messages", async () => {
   const { snapshot } = sample;
   const restore = (...words: string[]): Promise<string> =>
     refusal(1, "snapshot", "restore", ...words);
@@ -214,7 +214,7 @@ test("snapshot restore checks flags, targets and file in order, in etcd's words"
   );
 });
 
-test("snapshot restore takes a file by its checksum, or without one when told to", async () => {
+test("snapshot restore verifies the checksum unless --skip-hash-check is given", async () => {
   const bare = join(root, "bare.db");
   copyFileSync(sample.snapshot, bare);
   truncateSync(bare, statSync(bare).size - 32);
@@ -233,7 +233,7 @@ test("snapshot restore takes a file by its checksum, or without one when told to
   }
 });
 
-test("defrag and migrate change both kinds of directory and nothing that clients see", async () => {
+test("defrag and migrate work on both directory formats and preserve client-visible data", async () => {
   const restored = fresh();
   await printed("snapshot", "restore", sample.snapshot, "--data-dir", restored);
   for (const [directory, file] of [
@@ -258,7 +258,7 @@ test("defrag and migrate change both kinds of directory and nothing that clients
   }
 });
 
-test("migrate refuses targets, and logs that the target cannot read", async () => {
+test("migrate rejects invalid target versions and WALs that the target cannot read", async () => {
   const migrate = (exitCode: number, version: string): Promise<string> =>
     refusal(exitCode, "migrate", "--data-dir", sample.dataDirectory, "--target-version", version);
   assert.equal(
@@ -288,7 +288,7 @@ test("migrate refuses targets, and logs that the target cannot read", async () =
   );
 });
 
-test("a database stays its owner's alone when it is defragmented", async () => {
+test("a defragmented database remains accessible only to its owner", async () => {
   const dataDirectory = fresh();
   cpSync(sample.dataDirectory, dataDirectory, { recursive: true });
   const main = new URL("./main.js", import.meta.url).pathname;
@@ -301,7 +301,7 @@ test("a database stays its owner's alone when it is defragmented", async () => {
   assert.equal((mode & 0o777).toString(8), "600");
 });
 
-test("root leaves a member's files to their owner", {
+test("commands run as root preserve the ownership of a member's files", {
   skip: process.getuid?.() === 0 ? false : "needs root",
 }, async () => {
   const own = fresh();
@@ -333,7 +333,7 @@ test("root leaves a member's files to their owner", {
 
 const hasFlock = spawnSync("flock", ["--version"]).error === undefined;
 
-test("a database that a Go member holds locked is left alone", {
+test("a database locked by a Go member is not modified", {
   skip: hasFlock ? false : "not on PATH: flock",
 }, async () => {
   const directory = fresh();
@@ -352,7 +352,7 @@ test("a database that a Go member holds locked is left alone", {
   assert.ok(!existsSync(copy));
 });
 
-test("a database is left alone while its log is locked", async () => {
+test("a database is not modified while its WAL is locked", async () => {
   const directory = fresh();
   await printed("snapshot", "restore", sample.snapshot, "--data-dir", directory);
   const name = "0000000000000000-0000000000000000.wal";
@@ -368,7 +368,7 @@ test("a database is left alone while its log is locked", async () => {
 test("snapshot status and hashkv verify the checksum of a backup", async () => {
   const intact = readFileSync(sample.snapshot);
   const flipped = Buffer.from(intact);
-  // Unused space of the first page: only the checksum covers it.
+  // Flip a bit in unused space of the first page, which only the checksum covers.
   flipped[1000]! ^= 1;
   const path = join(root, "unverified.db");
   for (const command of [["snapshot", "status"], ["hashkv"]]) {
@@ -385,7 +385,7 @@ test("snapshot status and hashkv verify the checksum of a backup", async () => {
   }
 });
 
-test("member/snap/db of a Kvorum member stands for its store", async () => {
+test("member/snap/db of a Kvorum member resolves to its store", async () => {
   const path = join(sample.dataDirectory, "member/snap/db");
   const { stdout, stderr } = await etcdutl("hashkv", path);
   assert.equal(stdout, `${sample.hash}, 7, -1\n`);
@@ -394,7 +394,7 @@ test("member/snap/db of a Kvorum member stands for its store", async () => {
   await printed("snapshot", "restore", path, "--skip-hash-check", "--data-dir", fresh());
 });
 
-test("offline commands name a corrupt store and do not modify it", async () => {
+test("offline commands report the path of a corrupt store and do not modify it", async () => {
   const directory = fresh();
   cpSync(sample.dataDirectory, directory, { recursive: true });
   const path = join(directory, "member/snap/kvorum.mdb");
@@ -414,7 +414,7 @@ test("offline commands name a corrupt store and do not modify it", async () => {
   }
 });
 
-test("offline commands support a log directory that is a link to a new volume", async () => {
+test("offline commands support a WAL directory that is a symlink to a new volume", async () => {
   const newVolume = (): string => {
     const [volume, link] = [fresh(), fresh()];
     mkdirSync(join(volume, "lost+found"), { recursive: true });
@@ -448,7 +448,7 @@ test("offline commands support a log directory that is a link to a new volume", 
   assert.deepEqual(readdirSync(output), [segmentName, "lost+found"]);
 });
 
-test("migrate --force logs what etcd logs", async () => {
+test("migrate --force logs the same messages as etcd", async () => {
   const data = ["--data-dir", fresh()];
   await printed("snapshot", "restore", sample.snapshot, ...data);
   const { stderr } = await etcdutl("migrate", ...data, "--target-version", "3.8", "--force");

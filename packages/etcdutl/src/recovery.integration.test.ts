@@ -1,7 +1,7 @@
 /**
- * Backup and recovery as etcd's documentation describes them: a snapshot of a loaded cluster, the
- * loss of all members, the restore of three from the one file. With our tools, and between ours and
- * those of the system's Go etcd in both directions.
+ * Backup and recovery as described in etcd's documentation: snapshot a populated cluster, lose all
+ * members, and restore three members from that file. Tested with Kvorum's tools, and in both
+ * directions between Kvorum's tools and those of the system's Go etcd.
  */
 
 import assert from "node:assert/strict";
@@ -31,7 +31,10 @@ function run(command: readonly string[], ...words: readonly string[]): void {
   assert.equal(status, 0, `${words.join(" ")}: ${stderr} ${error ?? ""}`);
 }
 
-/** Saves with one tool, loses everything, restores with another one and starts `program`. */
+/**
+ * Saves a snapshot with one tool, wipes all members, restores with another tool and starts
+ * `program`.
+ */
 async function recover(
   cluster: Cluster,
   tools: {
@@ -49,7 +52,7 @@ async function recover(
     run(
       tools.restore,
       ...["snapshot", "restore", file, "--name", member.name],
-      // Releases before 3.5 refuse a directory that is there.
+      // Releases before 3.5 reject an existing directory.
       ...["--data-dir", `${member.dataDirectory}/new`],
       ...["--initial-cluster", member.bootstrap.initialCluster],
       ...["--initial-advertise-peer-urls", member.peerUrl],
@@ -70,7 +73,7 @@ async function keysOf(owner: DataOwner): Promise<Pick<object, never>> {
   return { kvs, revision: header!.revision };
 }
 
-test("three members come back from one snapshot, with every key at its revision", {
+test("three members are restored from one snapshot, with every key at its original revision", {
   skip: kvorum === null ? "the programs are not built" : false,
 }, async () => {
   await withCluster({ programs: [kvorum!, kvorum!, kvorum!] }, async (cluster) => {
@@ -93,7 +96,7 @@ test("three members come back from one snapshot, with every key at its revision"
   });
 });
 
-test("with a raised revision watchers learn that the past is gone", {
+test("after a revision bump, watchers are notified that earlier revisions are compacted", {
   skip: kvorum === null ? "the programs are not built" : false,
 }, async () => {
   await withCluster({ programs: [kvorum!] }, async (cluster) => {
@@ -119,7 +122,7 @@ test("with a raised revision watchers learn that the past is gone", {
 
 const goEtcdctl = findProgram("etcdctl");
 
-test("snapshots go between Go's tools and ours in both directions", {
+test("snapshots are interchangeable between Go's tools and Kvorum's", {
   skip: skipWithoutBoth || (goEtcdctl === null ? "not on PATH: etcdctl" : false),
 }, async () => {
   await withCluster({ programs: [go!] }, async (cluster) => {

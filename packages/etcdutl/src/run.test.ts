@@ -11,14 +11,14 @@ async function runWords(
   return { stdout: terminal.stdout, stderr: terminal.stderr, exitCode };
 }
 
-test("run() prints the two version lines, also for a prefix of the name", async () => {
+test("run() prints the two version lines, even for an abbreviated command name", async () => {
   const expected = "etcdutl version: 3.7.1\nAPI version: 3.7\n";
   for (const words of [["version"], ["ver"], ["-w", "json", "version"], ["version", "-wjson"]]) {
     assert.deepEqual(await runWords(...words), { stdout: expected, stderr: "", exitCode: 0 });
   }
 });
 
-test("run() prints an unknown command's error in both forms and exits 1", async () => {
+test("run() prints the unknown-command error in both formats and exits with 1", async () => {
   const result = await runWords("bogus");
   assert.equal(result.exitCode, 1);
   assert.equal(
@@ -31,7 +31,7 @@ test("run() prints an unknown command's error in both forms and exits 1", async 
   assert.match((await runWords("hashkb")).stderr, /Did you mean this\?\n\thashkv\n/);
 });
 
-test("run() prints errors of the command line twice, around the usage", async () => {
+test("run() prints command-line errors twice, before and after the usage", async () => {
   const twice = /^Error: (.*)\nUsage:\n[\s\S]*\nError: \1\n$/;
   for (const [words, message] of [
     [["version", "--bogus"], "unknown flag: --bogus"],
@@ -62,7 +62,7 @@ test("run() shows help for no command, bare groups and unknown subcommands", asy
   assert.match((await runWords("help", "hand-back")).stdout, /--target-version/);
 });
 
-test("run() writes completion scripts under its own name, and completes", async () => {
+test("run() generates completion scripts for etcdutl and completes arguments", async () => {
   const { stdout } = await runWords("completion", "bash");
   assert.match(stdout, /^# bash completion for etcdutl/);
   assert.ok(!stdout.includes("etcdctl"));
@@ -71,7 +71,7 @@ test("run() writes completion scripts under its own name, and completes", async 
   assert.equal((await runWords("__complete", "hand-back", "--data-dir", "")).stdout, ":0\n");
 });
 
-test("run() refuses a target version that is none, and directories that hold nothing", async () => {
+test("run() rejects an invalid target version and directories without data", async () => {
   const words = ["hand-back", "--data-dir", "nowhere", "--output-dir", "nowhere-else"];
   assert.deepEqual(await runWords(...words, "--target-version", "3.4.0"), {
     stdout: "",

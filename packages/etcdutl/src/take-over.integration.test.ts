@@ -1,6 +1,6 @@
 /**
- * A Go member's data directory is taken over by Kvorum, and handed back. The programs are the built
- * ones and the etcd of the system; without it the tests skip.
+ * Kvorum takes over a Go member's data directory and hands it back. The tests use the built
+ * binaries and the system's etcd, and are skipped if etcd is not installed.
  */
 
 import assert from "node:assert/strict";
@@ -14,7 +14,7 @@ import { BboltReader, NodeFileSystem } from "@kvorum/storage";
 import { type ClusterMember, findProgram, withCluster } from "@kvorum/testkit";
 import { bytes, DataOwner, go, goFlags, kvorum, skipWithoutBoth } from "./testing/data-owner.ts";
 
-test("a member's data go from Go to Kvorum and back, again and again, with everything in them", {
+test("all of a member's data survives repeated moves from Go to Kvorum and back", {
   skip: skipWithoutBoth,
 }, async () => {
   await withCluster({ programs: [go!], flags: goFlags }, async (cluster) => {
@@ -27,7 +27,7 @@ test("a member's data go from Go to Kvorum and back, again and again, with every
     for (let round = 0; round < 2; round++) {
       await owner.fill(round);
       let expected = await owner.state();
-      // No goodbye: what is not in the database must come from the log.
+      // No graceful shutdown: data missing from the database must be replayed from the WAL.
       await member.kill();
       await owner.restartAs(kvorum!);
       assert.deepEqual(await owner.state(), expected, `taken over, round ${round}`);
@@ -47,7 +47,7 @@ test("a member's data go from Go to Kvorum and back, again and again, with every
       await owner.clear();
       await owner.put(`go-${round}`, "on");
     }
-    // Whom the cluster removed stays removed through all of it.
+    // Removed members stay removed across all of the moves.
     await member.stop();
     const removed = bucketKeys(join(member.dataDirectory, "member/snap/db"), "members_removed");
     assert.ok(removed.includes(guest.id.toString(16)));
@@ -55,7 +55,7 @@ test("a member's data go from Go to Kvorum and back, again and again, with every
   });
 });
 
-/** The keys of a bucket in a database of Go. */
+/** Returns the keys of a bucket in a bbolt database. */
 function bucketKeys(path: string, name: string): string[] {
   const keys: string[] = [];
   const file = new NodeFileSystem().open(path, "read");
@@ -74,7 +74,7 @@ function bucketKeys(path: string, name: string): string[] {
   return keys;
 }
 
-test("authentication goes with the data, and passwords that were changed on the way", {
+test("authentication data and changed passwords survive take-over and hand-back", {
   skip: skipWithoutBoth,
 }, async () => {
   await withCluster({ programs: [go!], flags: goFlags }, async (cluster) => {
@@ -113,7 +113,8 @@ test("authentication goes with the data, and passwords that were changed on the 
     await owner.logIn("root", "second");
     await owner.ask("Auth/UserAdd", { name: "late", password: "l" });
     const after = await owner.state();
-    // Killed: what 3.4 cannot apply, such as a hashed password, is in the log alone.
+    // After a kill, entries that 3.4 cannot apply, such as a hashed password, exist only in the
+    // WAL.
     await member.kill();
     owner.handBack("--target-version", "3.4");
     await owner.restartGuarded(go!, { name: "reader", password: "r" });
@@ -125,7 +126,7 @@ test("authentication goes with the data, and passwords that were changed on the 
   });
 });
 
-test("Kvorum does not start on the data of a Go member that runs", {
+test("Kvorum does not start on the data directory of a running Go member", {
   skip: skipWithoutBoth,
 }, async () => {
   await withCluster({ programs: [go!], flags: goFlags }, async (cluster) => {
@@ -134,7 +135,7 @@ test("Kvorum does not start on the data of a Go member that runs", {
     await owner.put("key", "value");
     const [program, ...args] = member.argv;
     assert.equal(program, go!.argv[0]);
-    // The same flags but for the ports, which are taken.
+    // Use the same flags except for the ports, which are in use.
     const elsewhere = args.map((word) => word.replace(/^http:\/\/127\.0\.0\.1:\d+$/, FREE_URL));
     const result = spawnSync(kvorum!.argv[0], [...kvorum!.argv.slice(1), ...elsewhere], {
       encoding: "utf8",
@@ -150,7 +151,7 @@ test("Kvorum does not start on the data of a Go member that runs", {
 
 const FREE_URL = "http://127.0.0.1:0";
 
-test("a directory that Go's etcdctl restored starts with its new membership", {
+test("a directory restored by Go's etcdctl starts with its new membership", {
   skip: skipWithoutBoth || (findProgram("etcdctl") === null ? "not on PATH: etcdctl" : false),
 }, async () => {
   await withCluster({ programs: [go!], flags: goFlags }, async (cluster) => {
@@ -173,7 +174,7 @@ test("a directory that Go's etcdctl restored starts with its new membership", {
       ...["--initial-cluster-token", "kvorum-test"],
       ...["--initial-advertise-peer-urls", member.peerUrl],
     );
-    // Its database still lists the members of the old cluster.
+    // The restored database still lists the members of the old cluster.
     cpSync(restored, member.dataDirectory, { recursive: true });
     await owner.restartAs(kvorum!);
     const ours = await owner.state();
@@ -191,7 +192,7 @@ test("a directory that Go's etcdctl restored starts with its new membership", {
   });
 });
 
-test("data of the v2 API come along, from the log as from a snapshot", {
+test("v2 data is taken over from both the WAL and a snapshot", {
   skip: skipWithoutBoth,
 }, async () => {
   const flags = [...goFlags, "--enable-v2"];
@@ -207,7 +208,7 @@ test("data of the v2 API come along, from the log as from a snapshot", {
       const read = await fetch(`${member.clientUrl}/v2/keys/old`);
       return ((await read.json()) as { node: { value: string } }).node.value;
     };
-    // Enough for a snapshot, which then holds what the log no longer has.
+    // 60 puts trigger a snapshot, which then holds the data that is no longer in the log.
     for (const puts of [0, 60]) {
       for (let i = 0; i < puts; i++) await owner.put("key", `${i}`);
       const copy = `${member.dataDirectory}-go`;

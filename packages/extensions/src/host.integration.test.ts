@@ -32,7 +32,7 @@ const withFlag: Extension = {
   validate: ({ flags }) => (flags["probe-interval"] === 0 ? "--probe-interval must be >0" : null),
 };
 
-test("an extension's flag works as an argument, a variable and a key of the config file", () => {
+test("an extension's flag can be set by argument, environment variable or config file", () => {
   for (const source of [
     { flags: ["--probe-interval", "5s"] },
     { environment: { ETCD_PROBE_INTERVAL: "5s" } },
@@ -63,7 +63,7 @@ test("a disabled extension is not loaded", async (t) => {
   assert.equal(load.mock.callCount(), 0);
 });
 
-test("an extension that cannot start prevents startup, after the others have stopped", async (t) => {
+test("an extension that fails to start aborts startup and stops the other extensions", async (t) => {
   const cleanup = t.mock.fn();
   const broken = extension(() => {
     throw new Error("cannot read policy.yml");
@@ -105,7 +105,7 @@ test("the local client is subject to auth unless it acts as the system", async (
   await assert.rejects(wrong.get("alice/a"), /authentication failed/);
 });
 
-test("an interceptor sees gRPC, the gateway, v2 and local calls, but not inner calls", async (t) => {
+test("an interceptor sees gRPC, gateway, v2 and local calls, but not nested internal calls", async (t) => {
   const seen: string[] = [];
   const { host, etcd, url } = await startWithHost(t, ({ intercept }) =>
     intercept(({ api, method }) => ({
@@ -163,7 +163,7 @@ test("a rejected request has no effect", async (t) => {
   assert.equal((await fetch(`${url}/v2/keys/a`)).status, 404);
 });
 
-test("failures of routes, interceptors, timers and tasks are counted and stop nothing", async (t) => {
+test("failures in routes, interceptors, timers and tasks are counted and are not fatal", async (t) => {
   const fail = (): never => {
     throw new Error("bug");
   };

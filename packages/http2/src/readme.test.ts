@@ -5,7 +5,7 @@ import { example } from "./testing/readme-example.ts";
 
 const packageRoot = new URL("../", import.meta.url);
 
-test("the README's example is the one that runs here", async () => {
+test("the README's example matches readme-example.ts and runs", async () => {
   const readme = readFileSync(new URL("README.md", packageRoot), "utf8");
   const source = readFileSync(new URL("src/testing/readme-example.ts", packageRoot), "utf8");
   assert.ok(readme.includes(source.trim()), "copy testing/readme-example.ts into the README");

@@ -4,7 +4,7 @@ import { settled } from "@kvorum/base/testing";
 import { CallFailure } from "@kvorum/client";
 import { SmallEtcd } from "./testing/small-etcd.ts";
 
-test("atomically: who catches the error of a failed first read has caught all of it", async () => {
+test("atomically: a failed first read causes no unhandled rejection", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const unhandled: unknown[] = [];

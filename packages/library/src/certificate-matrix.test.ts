@@ -11,7 +11,7 @@ import {
 } from "@kvorum/net/testing";
 import { Etcd } from "./index.ts";
 
-test("the library gives each case of the certificate matrix Go's verdict", () =>
+test("the library matches Go's result for each case in the certificate matrix", () =>
   assertVerdicts(
     buildMatrix(),
     (one) => one.isConvertedByLibrary ?? kvorumAccepts(one, "server"),
@@ -46,7 +46,7 @@ test("tls.ca accepts DER, and trusts only that CA", async () => {
   });
 });
 
-test("a path in tls.ca is an immediate error that says what was expected", () => {
+test("a file path in tls.ca throws immediately and explains what was expected", () => {
   assert.throws(() => new Etcd({ tls: { ca: "certs/ca.pem" } }), {
     name: "TypeError",
     message: /^tls\.ca must be the contents of .* readFileSync\("certs\/ca\.pem"\)$/,

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { createClient } from "./create-client.ts";
 
-test("each connection reads the certificates again, which may have been renewed", async () => {
+test("each connection re-reads the certificates, in case they were renewed", async () => {
   const refusing = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
   await once(refusing, "listening");
   const endpoints = `127.0.0.1:${(refusing.address() as AddressInfo).port}`;

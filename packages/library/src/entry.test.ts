@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { inspect } from "node:util";
 import { SmallEtcd } from "./testing/small-etcd.ts";
 
-test("an entry that is not text can be logged", async () => {
+test("a binary entry can be logged", async () => {
   const { store } = new SmallEtcd().connect();
   const key = Uint8Array.of(0x61, 0xff);
   await store.bytes().put(key, Uint8Array.of(0xfe));

@@ -10,7 +10,7 @@ async function filled(): Promise<ReturnType<SmallEtcd["connect"]> & { etcd: Smal
   return { ...connection, etcd };
 }
 
-test("an end that nothing lies before names an empty range", async () => {
+test("a range is empty if no key can precede its end", async () => {
   const { store, etcd } = await filled();
   for (const range of [
     ...[{ to: "" }, { to: "\0" }, { to: Uint8Array.of(0) }],
@@ -28,7 +28,7 @@ test("an end that nothing lies before names an empty range", async () => {
   assert.equal(await store.deleteAll({}), 2);
 });
 
-test("beside a first key, an end of one zero byte is no bound, as in etcd's requests", async () => {
+test("with a start key, an end of one zero byte means unbounded, as in etcd's requests", async () => {
   const { store, etcd } = await filled();
   const all = await store.getAll({ from: "b", to: "\0" });
   assert.deepEqual(
@@ -45,7 +45,7 @@ test("beside a first key, an end of one zero byte is no bound, as in etcd's requ
   assert.deepEqual(etcd.keys, ["a"]);
 });
 
-test("what is no range is refused instead of taken for everything", async () => {
+test("an invalid range is rejected instead of selecting every key", async () => {
   const { store, etcd } = await filled();
   for (const [slip, message] of [
     [{ prefx: "b" }, /got one with "prefx"/],
@@ -64,7 +64,7 @@ test("what is no range is refused instead of taken for everything", async () => 
   assert.equal(etcd.keys.length, 3);
 });
 
-test("atomically refuses an empty key", async () => {
+test("atomically rejects an empty key", async () => {
   const { store } = await filled();
   await assert.rejects(
     store.atomically((view) => view.get("")),

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { CallFailure } from "@kvorum/client";
 import { refusal, SmallEtcd } from "./testing/small-etcd.ts";
 
-test("a lease logs in again when the server has forgotten its token", async () => {
+test("a lease re-authenticates when the server no longer accepts its token", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect({ kind: "password", name: "root", password: "pw" });
   const lease = await store.lease(9);
@@ -19,7 +19,7 @@ test("a lease logs in again when the server has forgotten its token", async () =
   await lease.release();
 });
 
-test("a lease outlives a failure that ends before its time", async () => {
+test("a lease survives an outage shorter than its TTL", async () => {
   const etcd = new SmallEtcd();
   const lease = await etcd.connect().store.lease(9);
   etcd.onCall = () => {
@@ -32,7 +32,7 @@ test("a lease outlives a failure that ends before its time", async () => {
   await lease.release();
 });
 
-test("leases outlive one silent member of three", async () => {
+test("leases survive one unresponsive member of three", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect(null, { endpoints: ["a:1", "b:1", "c:1"], callTimeoutMs: 5_000 });
   const leases = await Promise.all(Array.from({ length: 9 }, () => store.lease(9)));
@@ -45,7 +45,7 @@ test("leases outlive one silent member of three", async () => {
   await Promise.all(leases.map((lease) => lease.release()));
 });
 
-test("reads ask another member when one is silent, and keep away from it", async () => {
+test("reads fail over from an unresponsive member and then avoid it", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect(null, { endpoints: ["a:1", "b:1", "c:1"], callTimeoutMs: 3_000 });
   await store.put("k", "v");
@@ -58,7 +58,7 @@ test("reads ask another member when one is silent, and keep away from it", async
   assert.equal(etcd.time.monotonicMs(), start + 1_000);
 });
 
-test("a write to a silent member fails and is not repeated; the next ones go elsewhere", async () => {
+test("a write to an unresponsive member fails without a retry, and later writes use other members", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect(null, { endpoints: ["a:1", "b:1", "c:1"], callTimeoutMs: 3_000 });
   await store.get("k");
@@ -70,7 +70,7 @@ test("a write to a silent member fails and is not repeated; the next ones go els
   for (let at = 0; at < 6; at++) await store.put(`later ${at}`, "v");
 });
 
-test("a lease is released though the member goes away with the answer", async () => {
+test("a lease is released even if the member disconnects before responding", async () => {
   const etcd = new SmallEtcd();
   const lease = await etcd.connect().store.lease(9);
   let responses = 0;
@@ -81,13 +81,13 @@ test("a lease is released though the member goes away with the answer", async ()
   assert.deepEqual([etcd.leases.size, responses], [0, 1]);
 });
 
-test("leases that have ended leave nothing behind on their client", async (t) => {
+test("released leases leak no listeners or signals on their client", async (t) => {
   const { client, store } = new SmallEtcd().connect();
   const any = t.mock.method(AbortSignal, "any");
   const before = getEventListeners(client.closing, "abort").length;
   const lease = await store.lease(9);
   await lease.release();
-  // Node.js 20 keeps a reference to each signal that is made of another one as long as that lives.
+  // Node.js 20 retains each derived signal for the lifetime of its source signal.
   assert.equal(any.mock.callCount(), 0);
   assert.equal(getEventListeners(client.closing, "abort").length, before);
 });

@@ -7,7 +7,7 @@ import * as pb from "@kvorum/proto/etcdserverpb";
 import { Maintenance } from "./maintenance.ts";
 import { SmallStream } from "./testing/small-stream.ts";
 
-test("a snapshot that logs in again has no more time than it was given", async () => {
+test("re-authenticating does not extend a snapshot's timeout", async () => {
   const time = new FakeTime();
   const limits: (number | null)[] = [];
   const { status, text } = errorTable.InvalidAuthToken;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { refusal, SmallEtcd } from "./testing/small-etcd.ts";
 
-test("a serializable scan goes on where a member is behind the first page's", async () => {
+test("a serializable scan continues if a member is behind the first page's revision", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   for (const key of ["a", "b", "c"]) await store.put(key, "");

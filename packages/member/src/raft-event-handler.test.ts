@@ -8,7 +8,7 @@ import type { MemberParts } from "./parts.ts";
 import { RaftEventHandler } from "./raft-event-handler.ts";
 import { recordLog } from "./testing/fakes.ts";
 
-test("a leader starts its leases once in a term, whatever empty entries follow", () => {
+test("a leader promotes its lessor once per term, even if more empty entries follow", () => {
   const loop = { term: 3 };
   const leadership = { isLeader: true };
   let startsCount = 0;
@@ -46,9 +46,9 @@ test("a leader starts its leases once in a term, whatever empty entries follow",
   const apply = (Term: number): void =>
     reactions.applied(outcome as ApplyOutcome, { ...raftpb.createEntry(), Term, Data: null });
   apply(2);
-  assert.equal(startsCount, 0, "an entry of a former term");
+  assert.equal(startsCount, 0, "an entry from an earlier term does not promote the lessor");
   apply(3);
-  // A conf change that raft refused.
+  // A conf change that raft rejected becomes another empty entry.
   apply(3);
   assert.equal(startsCount, 1);
   loop.term = 5;
@@ -77,7 +77,7 @@ function loggingReactions(): { reactions: RaftEventHandler; lines: readonly stri
   return { reactions, lines };
 }
 
-test("leader changes are logged with etcd's text", () => {
+test("leader changes are logged with etcd's messages", () => {
   const { reactions, lines } = loggingReactions();
   for (const leaderId of [0xbn, 0xcn, 0n]) reactions.leaderChanged(leaderId);
   assert.deepEqual(lines, [

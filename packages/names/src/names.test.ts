@@ -1,4 +1,4 @@
-/** Look-ups of host names: what files say, what name servers answer late, wrongly or never. */
+/** Tests host name resolution: configuration files, and late, wrong or missing DNS responses. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -24,7 +24,7 @@ nameserver 10.96.0.10
 options ndots:5 timeout:1
 `;
 
-test("candidateNames() puts short names into the search domains first", () => {
+test("candidateNames() tries the search domains first for short names", () => {
   const rules = parseResolverConfig(KUBERNETES);
   assert.deepEqual(candidateNames("etcd-0.etcd", rules), [
     "etcd-0.etcd.default.svc.cluster.local",
@@ -39,14 +39,14 @@ test("candidateNames() puts short names into the search domains first", () => {
   assert.deepEqual(candidateNames("db1", parseResolverConfig("")), ["db1"]);
 });
 
-test("hostsAddresses() finds all lines of a name, whatever its case", () => {
+test("hostsAddresses() finds all entries for a name, ignoring case", () => {
   const hosts = "127.0.0.1\tlocalhost\r\n10.0.0.5 M1 m1.lan # m9\n\n::5 m1\n10.0.0.6 m2";
   assert.deepEqual(hostsAddresses(hosts, "m1"), ["10.0.0.5", "::5"]);
   assert.deepEqual(hostsAddresses(hosts, "m1.lan."), ["10.0.0.5"]);
   assert.deepEqual(hostsAddresses(hosts, "m9"), []);
 });
 
-test("hostsNames() finds all names of an address, whatever its spelling", () => {
+test("hostsNames() finds all names for an address, in any notation", () => {
   const hosts = "127.0.0.1\tlocalhost\r\n10.0.0.5 M1 m1.lan # m9\n\n::5 m5\n0:0::5 m6\n10.0.0.5 m7";
   assert.deepEqual(hostsNames(hosts, "10.0.0.5"), ["M1", "m1.lan", "m7"]);
   assert.deepEqual(hostsNames(hosts, "::5"), ["m5", "m6"]);
@@ -64,7 +64,7 @@ function sources(given: Partial<NameSources>): NameSources {
 
 const never = new AbortController().signal;
 
-test("nameResolver() asks the hosts file, then name servers, then the machine", async () => {
+test("nameResolver() tries the hosts file, then name servers, then the system resolver", async () => {
   const requested: string[] = [];
   const resolve = nameResolver(
     sources({
@@ -84,7 +84,7 @@ test("nameResolver() asks the hosts file, then name servers, then the machine", 
   await assert.rejects(resolve("four", never), { message: "no such host" });
 });
 
-test("beyondHostsFile() lets name servers answer for names of the hosts file", async () => {
+test("beyondHostsFile() queries name servers even for names in the hosts file", async () => {
   const given = sources({
     readFile: (path) => (path === "/etc/hosts" ? "127.0.1.1 node1.lan node1" : "search lan"),
     query: async (name) => (name === "node1.lan" ? ["10.0.0.1"] : []),
@@ -93,7 +93,7 @@ test("beyondHostsFile() lets name servers answer for names of the hosts file", a
   assert.deepEqual(await nameResolver(beyondHostsFile(given))("node1", never), ["10.0.0.1"]);
 });
 
-test("nameResolver() leaves the machine's resolver alone while that does not return", async () => {
+test("nameResolver() skips the system resolver while an earlier call to it is pending", async () => {
   let calls = 0;
   const resolve = nameResolver(
     sources({
@@ -113,7 +113,7 @@ test("nameResolver() leaves the machine's resolver alone while that does not ret
   assert.equal(calls, 1);
 });
 
-test("queryNameServers() takes both families, and one where the other has no answer", async () => {
+test("queryNameServers() returns both address families, or one if the other query gets no response", async () => {
   const server = await NameServer.listen((name) =>
     name === "both.test" ? ["192.0.2.1", "2001:db8::1"] : [],
   );
@@ -131,7 +131,7 @@ test("queryNameServers() takes both families, and one where the other has no ans
   await server.close();
 });
 
-/** A name service whose answers the test gives by hand. */
+/** Creates a CachingResolver whose lookups the test completes manually. */
 function manualNames(): {
   readonly time: FakeTime;
   readonly book: CachingResolver;
@@ -155,7 +155,7 @@ function manualNames(): {
   return { time, book, asked };
 }
 
-test("CachingResolver asks once for all who wait, and not again for a second", async () => {
+test("CachingResolver shares one lookup among concurrent callers and caches it for a second", async () => {
   const { time, book, asked } = manualNames();
   const waiting = [book.addresses("m1"), book.addresses("m1")];
   await asked[0]!(["192.0.2.1"]);
@@ -169,7 +169,7 @@ test("CachingResolver asks once for all who wait, and not again for a second", a
   assert.equal(time.waitingCount, 0);
 });
 
-test("CachingResolver goes to the last good addresses where no answer or an error comes", async () => {
+test("CachingResolver falls back to the last good addresses if a lookup stalls or fails", async () => {
   const { time, book, asked } = manualNames();
   const first = book.addresses("m1");
   await asked[0]!(["192.0.2.1"]);
@@ -178,7 +178,7 @@ test("CachingResolver goes to the last good addresses where no answer or an erro
   const silent = book.addresses("m1");
   time.advance(REMEMBERED_AFTER_MS);
   assert.deepEqual(await silent, ["192.0.2.1"]);
-  // The late answer counts for the next connection.
+  // The late response is used for the next connection.
   await asked[1]!(["192.0.2.2"]);
   assert.deepEqual(await book.addresses("m1"), ["192.0.2.2"]);
   time.advance(5000);
@@ -187,7 +187,7 @@ test("CachingResolver goes to the last good addresses where no answer or an erro
   assert.deepEqual(await failed, ["192.0.2.2"]);
 });
 
-test("CachingResolver gives up on a name that never had an answer, and asks again", async () => {
+test("CachingResolver times out on a name that has never resolved, and retries on the next call", async () => {
   const { time, book, asked } = manualNames();
   const lost = book.addresses("m1");
   const outcome = assert.rejects(lost, { message: "lookup m1: request timed out" });
@@ -198,7 +198,7 @@ test("CachingResolver gives up on a name that never had an answer, and asks agai
   assert.deepEqual(await found, ["192.0.2.1"]);
 });
 
-test("CachingResolver keeps an address that worked behind a wrong answer", async () => {
+test("CachingResolver lists an address that worked after those of a wrong response", async () => {
   const { time, book, asked } = manualNames();
   const first = book.addresses("m1");
   await asked[0]!(["192.0.2.1"]);
@@ -212,7 +212,7 @@ test("CachingResolver keeps an address that worked behind a wrong answer", async
   assert.deepEqual(await book.addresses("m1"), ["192.0.2.1", "192.0.2.66"]);
 });
 
-test("CachingResolver remembers a bounded number of names", async () => {
+test("CachingResolver caches a bounded number of names", async () => {
   const { book, asked } = manualNames();
   for (let i = 0; i <= MAX_REMEMBERED_NAMES; i++) {
     const found = book.addresses(`m${i}`);

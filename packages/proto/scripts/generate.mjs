@@ -11,7 +11,7 @@ import protobuf from "protobufjs";
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const checkOnly = process.argv.includes("--check");
 
-/** Field names, or message.field, that hold opaque or user-given 64-bit values. */
+/** Fields that hold opaque or user-supplied 64-bit values, as `field` or `Message.field`. */
 const bigintFields = new Set([
   ...["cluster_id", "member_id", "memberID", "member_ID", "targetID", "ID", "lease", "watch_id"],
   ...["NodeID", "ClusterID", "node_id", "voters", "learners", "voters_outgoing", "learners_next"],
@@ -72,7 +72,7 @@ function describe(field, message, packageName, isProto2) {
   const prefix = refPackage && refPackage !== packageName ? `${refPackage}.` : "";
   const refName = isMessage ? resolved.name : isEnum ? enumName(resolved) : null;
   const inOneof = field.partOf !== null && field.partOf !== undefined;
-  // proto2 bytes keep their presence: an absent field and an empty one differ on disk.
+  // proto2 bytes fields track presence, because absent and empty fields differ on disk.
   const hasPresence = isMessage || inOneof || (isProto2 && type === "bytes");
   const base = isMessage
     ? `${prefix}${refName}`
@@ -353,7 +353,8 @@ function generatePackage(namespace, source) {
   const services = namespace.nestedArray.filter((item) => item instanceof protobuf.Service);
   if (services.length > 0) {
     out.push(`/** Every method of this package's services. */`);
-    // Marked as pure, so that a bundle that uses neither leaves it out, and the message types with it.
+    // Marked as pure, so that a bundler can drop the method table and the message types if both are
+    // unused.
     out.push(`export const methods: readonly MethodDescriptor[] = /* @__PURE__ */ (() => [`);
     for (const service of services) {
       for (const method of service.methodsArray) {
@@ -395,7 +396,7 @@ for (const file of files) {
     try {
       current = readFileSync(target, "utf8");
     } catch {
-      // A missing file is as stale as a different one.
+      // A missing file is treated as stale.
     }
     if (current !== text) {
       console.error(`${target} is not what ${file} generates`);

@@ -1,7 +1,7 @@
 /**
- * Every error that a request can come back with: its gRPC status, its exact text (Go clients map
- * errors by text), and whether the operation certainly did not happen or may have happened.
- * docs/spec/api.md 10. Nothing else in the project spells these texts.
+ * Every error that a request can return, with its gRPC status, its exact message (Go clients match
+ * errors by message), and whether the operation may have taken effect. docs/spec/api.md 10. These
+ * messages are defined only here.
  */
 
 import { GrpcStatus } from "@kvorum/base";
@@ -10,7 +10,10 @@ export { GrpcStatus };
 
 const statusNames: readonly string[] = Object.keys(GrpcStatus);
 
-/** The name as Go prints it, such as `PermissionDenied`; `Code(99)` for an unknown number. */
+/**
+ * Returns Go's name for a gRPC status, such as `PermissionDenied`, or `Code(99)` for an unknown
+ * number.
+ */
 export function grpcStatusName(status: number): string {
   return statusNames[status] ?? `Code(${status})`;
 }
@@ -18,7 +21,10 @@ export function grpcStatusName(status: number): string {
 interface ErrorEntry {
   readonly status: number;
   readonly text: string;
-  /** "may have happened": a retry can apply a mutation twice. */
+  /**
+   * Whether the operation took effect. After "may have happened", a retry can apply a mutation
+   * twice.
+   */
   readonly outcome: "did not happen" | "may have happened";
 }
 
@@ -441,8 +447,8 @@ export const errorTable = {
 export type ErrorCode = keyof typeof errorTable;
 
 /**
- * A request that failed: expected, counted, never logged as an error of the member. Compare
- * `code`, never the message.
+ * An expected request failure. It is counted, but never logged as a member error. Compare `code`,
+ * not the message.
  */
 export class RequestError extends Error {
   override readonly name = "RequestError";

@@ -1,6 +1,6 @@
 /**
- * Messages and codecs of the protocols that etcd speaks, one namespace for each protobuf package,
- * and the table of errors that cross the wire.
+ * Messages and codecs for etcd's protocols, with one namespace per protobuf package, and the table
+ * of errors that are sent over the wire.
  */
 
 export { type ErrorCode, errorTable, GrpcStatus, grpcStatusName, RequestError } from "./errors.ts";

@@ -72,7 +72,7 @@ function randomMessage(type: MessageDescriptor, random: SeededRandom, depth = 0)
   return message;
 }
 
-test("every message survives encode and decode with random contents", () => {
+test("every message round-trips with random contents", () => {
   const seed = 20260101;
   const random = new SeededRandom(seed);
   for (const type of everyMessage) {
@@ -83,7 +83,7 @@ test("every message survives encode and decode with random contents", () => {
   }
 });
 
-test("decoders throw nothing but DecodeError on damaged bytes", () => {
+test("decoders throw only DecodeError on corrupt input", () => {
   const seed = 20260102;
   const random = new SeededRandom(seed);
   for (const type of everyMessage) {
@@ -104,7 +104,7 @@ test("decoders throw nothing but DecodeError on damaged bytes", () => {
   }
 });
 
-test("proto2 messages write zero scalars and leave absent bytes out", () => {
+test("proto2 messages write zero scalars and omit absent bytes fields", () => {
   assert.equal(bytesToHex(raftpb.encodeEntry({ Term: 2, Index: 2 })), "080010021802");
   assert.equal(bytesToHex(raftpb.encodeHardState({ term: 1, commit: 1 })), "080110001801");
   assert.equal(bytesToHex(walpb.encodeRecord({ type: 4 })), "08041000");
@@ -125,7 +125,7 @@ test("decodeRangeRequest() keeps a revision beyond 2^53 far above every counter"
   assert.equal(etcdserverpb.decodeRangeRequest(hex("20ffffffffffffffffff01")).revision, -1);
 });
 
-test("decoders refuse truncation, oversized lengths, field 0 and bad wire types", () => {
+test("decoders reject truncation, oversized lengths, field 0 and invalid wire types", () => {
   for (const bytes of ["0a", "0a05aa", "00", "0e", "0f", "20ffffffffffffffffffff01", "20ff"]) {
     assert.throws(() => etcdserverpb.decodeRangeRequest(hex(bytes)), DecodeError, bytes);
   }
@@ -137,13 +137,13 @@ test("decoders skip unknown fields of every wire type", () => {
   assert.equal(bytesToHex(request.key), "61");
 });
 
-test("the last member of a oneof wins and the earlier one is forgotten", () => {
+test("the last member of a oneof wins and clears the earlier one", () => {
   const compare = etcdserverpb.decodeCompare(hex("2005 3a0161"));
   assert.equal(compare.version, null);
   assert.equal(bytesToHex(compare.value!), "61");
 });
 
-test("decodeTxnRequest() takes 128 nested transactions and refuses deeper nesting than the bound", () => {
+test("decodeTxnRequest() accepts 128 nested transactions and rejects nesting beyond the depth limit", () => {
   const wrap = (tag: number, body: readonly number[]): number[] => {
     const length: number[] = [];
     let rest = body.length;
@@ -163,6 +163,6 @@ test("strings must be UTF-8", () => {
   assert.throws(() => etcdserverpb.decodeAuthRoleAddRequest(hex("0a01ff")), DecodeError);
 });
 
-test("a string where bytes belong is refused instead of written as zeros", () => {
+test("encoders reject a string in a bytes field instead of writing zeros", () => {
   assert.throws(() => etcdserverpb.encodePutRequest({ key: "key" as never }), TypeError);
 });

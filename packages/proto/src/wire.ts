@@ -1,25 +1,29 @@
 /**
- * The protobuf wire format: a reader over bytes, a writer into a buffer of known size.
+ * The protobuf wire format: a reader over bytes, and a writer into a buffer of known size.
  *
- * 64-bit integers have two forms. Opaque identifiers (cluster, member, lease, watch, request) and
- * the operands of a transaction's comparisons are bigint, exact over the whole range. Counters
- * (revision, term, index, version, sizes) are numbers: reading one beyond 2^53 rounds it, so it
- * stays far above every counter a member can reach, which is all that a comparison needs; writing
- * asserts the safe range. Varints of more than ten bytes, truncated fields, field number zero,
- * wire types 6 and 7 and malformed UTF-8 are errors; a known field with another wire type is
- * skipped like an unknown one.
+ * 64-bit integers have two representations. Opaque identifiers (cluster, member, lease, watch,
+ * request) and the operands of transaction comparisons are bigints, which are exact over the whole
+ * range. Counters (revision, term, index, version, sizes) are numbers. A counter beyond 2^53 is
+ * rounded when read, but still compares greater than any value that a member can reach. Writing a
+ * counter asserts that it is a safe integer.
  *
- * Bytes fields are views of the input: whoever retains one copies it.
+ * Varints longer than ten bytes, truncated fields, field number zero, wire types 6 and 7, and
+ * malformed UTF-8 are errors. A known field with an unexpected wire type is skipped like an unknown
+ * field.
+ *
+ * Bytes fields are views of the input, so a caller that retains one must copy it.
  */
 
 import { assert, EMPTY_BYTES } from "@kvorum/base";
 
-/** Bytes that are not the message they should be. A request error, never a bug. */
+/**
+ * Thrown if the input is not a valid encoding of the message. Indicates a bad request, never a bug.
+ */
 export class DecodeError extends Error {
   override readonly name = "DecodeError";
 }
 
-/** What an encoder accepts: every field may be left out. */
+/** The input type of an encoder, in which every field is optional. */
 export type Init<T> = T extends Uint8Array | bigint | number | string | boolean | null
   ? T
   : T extends readonly (infer Item)[]
@@ -28,9 +32,9 @@ export type Init<T> = T extends Uint8Array | bigint | number | string | boolean 
 
 export interface FieldDescriptor {
   readonly number: number;
-  /** As the .proto file spells it. */
+  /** The field name in the .proto file. */
   readonly name: string;
-  /** As the TypeScript interface spells it: also the JSON name. */
+  /** The property name in the TypeScript interface, which is also the JSON name. */
   readonly local: string;
   readonly type:
     | "message"
@@ -43,17 +47,20 @@ export interface FieldDescriptor {
     | "int64"
     | "uint64";
   readonly repeated: boolean;
-  /** The field holds bigint, not number. */
+  /** True if the field holds a bigint rather than a number. */
   readonly bigint: boolean;
-  /** The field is null when absent; otherwise absent and zero are the same. */
+  /** True if the field is null when absent. Otherwise, absent and zero are equivalent. */
   readonly presence: boolean;
   readonly oneof: string | null;
   readonly message: (() => MessageDescriptor) | null;
-  /** Names and numbers of an enum. */
+  /** For an enum field, maps value names to numbers. */
   readonly values: { readonly [name: string]: number } | null;
 }
 
-/** True if proto3's JSON and text forms leave the field out: it is absent, or has its zero value. */
+/**
+ * Returns true if proto3's JSON and text formats omit the field because it is absent or has its
+ * zero value.
+ */
 export function isLeftOut(field: FieldDescriptor, value: unknown): boolean {
   if (value === undefined || value === null) return true;
   if (field.repeated) return (value as readonly unknown[]).length === 0;
@@ -83,7 +90,10 @@ export class MessageDescriptor {
   readonly #describeFields: () => readonly SparseField[];
   #fields: readonly FieldDescriptor[] | null = null;
 
-  /** @param describeFields - called when they are first asked for: a start needs few of them */
+  /**
+   * @param describeFields - called on first use, because startup needs the fields of only a few
+   *   messages
+   */
   constructor(
     name: string,
     describeFields: () => readonly SparseField[],
@@ -98,7 +108,7 @@ export class MessageDescriptor {
     this.encode = encode;
   }
 
-  /** In declaration order. */
+  /** The message's fields, in declaration order. */
   get fields(): readonly FieldDescriptor[] {
     this.#fields ??= this.#describeFields().map((field) => ({
       number: field.number,
@@ -128,8 +138,8 @@ export interface MethodDescriptor {
 }
 
 /**
- * Messages inside messages; deeper nesting is refused. 128 transactions in one another, the most
- * that etcd allows, take 257 levels. Each level costs some stack.
+ * Maximum message nesting depth, which bounds stack usage. Deeper messages are rejected. etcd
+ * allows at most 128 nested transactions, which take 257 levels.
  */
 export const MAX_MESSAGE_DEPTH = 300;
 const TWO_32 = 0x1_0000_0000;
@@ -142,7 +152,7 @@ export class Reader {
   readonly #bytes: Uint8Array;
   #end: number;
   #depth = 0;
-  /** Halves of the last 64-bit varint, each unsigned. */
+  /** The low and high halves of the last 64-bit varint, each unsigned. */
   #low = 0;
   #high = 0;
 
@@ -157,7 +167,7 @@ export class Reader {
     return tag;
   }
 
-  /** The low 32 bits of a varint. */
+  /** Reads a varint and returns its low 32 bits. */
   uint32(): number {
     const bytes = this.#bytes;
     const position = this.position;
@@ -181,7 +191,7 @@ export class Reader {
     return this.#low !== 0 || this.#high !== 0;
   }
 
-  /** A signed counter; rounded beyond 2^53. */
+  /** Reads a signed counter. Values beyond 2^53 are rounded. */
   int64(): number {
     const bytes = this.#bytes;
     const position = this.position;
@@ -193,7 +203,7 @@ export class Reader {
     return (this.#high | 0) * TWO_32 + this.#low;
   }
 
-  /** An unsigned counter; rounded beyond 2^53. */
+  /** Reads an unsigned counter. Values beyond 2^53 are rounded. */
   uint64(): number {
     this.#varint();
     return this.#high * TWO_32 + this.#low;
@@ -229,7 +239,7 @@ export class Reader {
     }
   }
 
-  /** Reads an embedded message through its reader, into `message`. */
+  /** Reads an embedded message into `message` using `read`. */
   nested<T>(read: (reader: Reader, end: number, message: T) => T, message: T): T {
     const length = this.#length();
     if (++this.#depth > MAX_MESSAGE_DEPTH) throw new DecodeError("message nested too deeply");
@@ -241,19 +251,19 @@ export class Reader {
     return result;
   }
 
-  /** The end of a packed list whose length comes next. */
+  /** Reads the length of a packed list and returns its end offset. */
   packedEnd(): number {
     const length = this.#length();
     return this.position + length;
   }
 
-  /** Checks that a message ended where it had to. */
+  /** Checks that the message ended exactly at `end`, and returns it. */
   finished<T>(end: number, message: T): T {
     if (this.position !== end) throw new DecodeError("field runs past the end of its message");
     return message;
   }
 
-  /** Steps over the value of an unknown field. */
+  /** Skips the value of an unknown field. */
   skip(tag: number): void {
     switch (tag & 7) {
       case 0:
@@ -335,7 +345,7 @@ export class Writer {
   position = 0;
   readonly buffer: Uint8Array;
 
-  /** @param sizeBytes - exactly what will be written. */
+  /** @param sizeBytes - the exact number of bytes that will be written */
   constructor(sizeBytes: number) {
     this.buffer = new Uint8Array(sizeBytes);
   }
@@ -357,7 +367,7 @@ export class Writer {
     this.buffer[this.position++] = value;
   }
 
-  /** A counter, or an int32: negative numbers take ten bytes. */
+  /** Writes a counter or an int32. Negative numbers take ten bytes. */
   int64(value: number): void {
     if (value >= 0 && value < TWO_32) {
       this.uint32(value);
@@ -373,7 +383,7 @@ export class Writer {
   }
 
   bytes(value: Uint8Array): void {
-    // Its length is right and its bytes would be zeros.
+    // A string would silently be written as zero bytes of the same length.
     if (typeof value === "string") throw new TypeError("expected bytes, got a string");
     this.uint32(value.length);
     this.buffer.set(value, this.position);
@@ -407,7 +417,10 @@ export function varintSize(value: number): number {
           : 5;
 }
 
-/** Thresholds instead of a loop, because this runs for every entry and record that is written. */
+/**
+ * Returns the varint size of `value`. Uses thresholds instead of a loop, because it runs for every
+ * entry and record written.
+ */
 export function int64Size(value: number): number {
   if (value < 0x80) return value < 0 ? 10 : 1;
   if (value < 0x4000) return 2;
@@ -431,7 +444,7 @@ export function bigintSize(value: bigint): number {
   return size;
 }
 
-/** A length varint and that many bytes. */
+/** Returns the encoded size of a length prefix plus `length` bytes. */
 export function lengthDelimited(length: number): number {
   return varintSize(length) + length;
 }

@@ -1,4 +1,4 @@
-/** Proxies that own keys, Go's among them, in front of one cluster of real members. */
+/** Tests leasing proxies, including Go's, in front of a cluster of real members. */
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -38,14 +38,14 @@ async function write(client: Client, key: string, value: string): Promise<void> 
   await client.unary(kv.put, { key: bytes(key), value: bytes(value) });
 }
 
-/** A proxy needs a moment before it owns what it reads. */
+/** Reads `key` until the proxy owns it and serves it locally. */
 async function own({ proxy }: RunningProxy, client: Client, key: string): Promise<void> {
   const { leasing } = proxy;
   const before = leasing!.respondsWithCount;
   while (leasing!.respondsWithCount === before) await read(client, key);
 }
 
-test("owned keys are read without the cluster, and written through any proxy", {
+test("owned keys are read locally and can be written through any proxy", {
   skip,
 }, async () => {
   await withCluster({ programs: [program!] }, async ({ members: [member] }) => {
@@ -62,7 +62,11 @@ test("owned keys are read without the cluster, and written through any proxy", {
       assert.equal(await read(clientOne, "k"), "1");
       member!.resume();
       await write(clientOne, "k", "2");
-      assert.equal(await read(direct, `n/${PREFIX}k`), "", "its own write leaves it the owner");
+      assert.equal(
+        await read(direct, `n/${PREFIX}k`),
+        "",
+        "the proxy keeps ownership after its own write",
+      );
       await write(clientTwo, "k", "3");
       assert.equal(await read(clientOne, "k"), "3");
       assert.equal(await read(direct, `n/${PREFIX}k`), null);
@@ -71,7 +75,7 @@ test("owned keys are read without the cluster, and written through any proxy", {
       assert.equal(await read(clientTwo, "k"), null);
       await own(one, clientOne, "k");
       await one.close();
-      assert.equal(await read(direct, `n/${PREFIX}k`), null, "given up at the end");
+      assert.equal(await read(direct, `n/${PREFIX}k`), null, "ownership is released on close");
     } finally {
       for (const client of [clientOne, clientTwo, direct]) client.close();
       for (const running of [one, two]) await running.close();
@@ -82,11 +86,11 @@ test("owned keys are read without the cluster, and written through any proxy", {
 interface Seen {
   readonly key: string;
   readonly kv: mvccpb.KeyValue | null;
-  /** The cluster had come so far before the question. */
+  /** The cluster's revision before the request was sent. */
   readonly sinceRevision: number;
 }
 
-test("clients of Go's proxy and of these see one history", {
+test("clients of Go and Kvorum proxies see a single history", {
   skip: skip || (go === null ? "not on PATH: etcd" : false),
 }, async () => {
   await withCluster({ programs: [program!, program!, program!] }, async ({ members }) => {
@@ -143,7 +147,10 @@ test("clients of Go's proxy and of these see one history", {
   });
 });
 
-/** When each key changed, and the revision that it shows since then; 0 while it is absent. */
+/**
+ * Returns each key's changes: the revision of the change, and the resulting modRevision (0 if the
+ * key is absent).
+ */
 async function historyOf(
   client: Client,
   untilRevision: number,
@@ -151,7 +158,7 @@ async function historyOf(
   const versions = new Map(KEYS.map((key) => [key, [{ revision: 0, modRevision: 0 }]]));
   const connection = new WatchConnection(client, { requireLeader: false });
   const all = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), startRevision: 1 };
-  // The last event that is waited for.
+  // A sentinel write whose event marks the end of the history.
   const { header } = await client.unary(kv.put, { key: bytes("end") });
   assert.ok(header!.revision > untilRevision);
   try {

@@ -1,4 +1,6 @@
-/** Both proxies in front of real members that die, with real clients behind them. */
+/**
+ * Tests the gRPC proxy and the gateway with real clients, in front of real members that are killed.
+ */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -21,7 +23,7 @@ const bytes = utf8ToBytes;
 const WATCHERS = 1000;
 const STREAMS = 10;
 
-test("a thousand watchers share one watch and miss nothing while members die", {
+test("a thousand watchers share one watch and miss no events while members are killed", {
   skip,
 }, async () => {
   await withCluster({ programs: [program!, program!, program!] }, async (cluster) => {
@@ -59,7 +61,7 @@ test("a thousand watchers share one watch and miss nothing while members die", {
           await cluster.members[1]!.kill();
         }
         expected.push(String(i));
-        // A write that was on its way may have happened; the value stays the same.
+        // A failed in-flight write may have been applied, so check the value before retrying.
         for (;;) {
           try {
             await clients[0]!.unary(kv.put, { key: bytes("key"), value: bytes(String(i)) });
@@ -81,7 +83,7 @@ test("a thousand watchers share one watch and miss nothing while members die", {
   });
 });
 
-test("Go's etcdctl works through the proxy as with a member, in a namespace of its own", {
+test("Go's etcdctl works through a namespaced proxy as it does with a member", {
   skip: skip || (findProgram("etcdctl") === null ? "not on PATH: etcdctl" : false),
 }, async () => {
   await withCluster({ programs: [program!] }, async ({ members: [member] }) => {
@@ -127,7 +129,7 @@ test("Go's etcdctl works through the proxy as with a member, in a namespace of i
   });
 });
 
-test("renewals of one lease by many clients go to the cluster once", {
+test("concurrent renewals of one lease by many clients are coalesced", {
   skip,
 }, async () => {
   await withCluster({ programs: [program!] }, async ({ members: [member] }) => {
@@ -149,7 +151,7 @@ test("renewals of one lease by many clients go to the cluster once", {
       );
       assert.deepEqual(new Set(renewals), new Set([60]));
       const sentCount = (await receivedKeepAlives(member!.clientUrl)) - before;
-      // More than one where the machine was so busy that some came later than others.
+      // On a busy host, some renewals arrive too late to be coalesced with the first.
       assert.ok(sentCount >= 1 && sentCount < 25, `${sentCount} renewals`);
     } finally {
       client.close();
@@ -158,14 +160,14 @@ test("renewals of one lease by many clients go to the cluster once", {
   });
 });
 
-/** Messages that the member has got on keep-alive streams. */
+/** Returns the number of messages that the member has received on keep-alive streams. */
 async function receivedKeepAlives(url: string): Promise<number> {
   const page = await (await fetch(`${url}/metrics`)).text();
   const line = /^grpc_server_msg_received_total\{[^}]*grpc_method="LeaseKeepAlive"[^}]*\} (\S+)$/m;
   return Number(line.exec(page)?.[1] ?? 0);
 }
 
-test("the gateway forwards to whatever member is there", { skip }, async () => {
+test("the gateway forwards to any available member", { skip }, async () => {
   await withCluster({ programs: [program!, program!, program!] }, async (cluster) => {
     const remotes = new Remotes(
       cluster.members.map((one) => parseRemote(one.clientUrl)),
@@ -198,7 +200,7 @@ test("the gateway forwards to whatever member is there", { skip }, async () => {
   });
 });
 
-/** Resolves when a log says that the endpoints are others now. */
+/** Returns a logger, and a promise that resolves when it logs an endpoint change. */
 function changedEndpoints(): { readonly log: Logger; readonly changed: Promise<void> } {
   let told = (): void => {};
   const changed = new Promise<void>((resolve) => {
@@ -214,7 +216,7 @@ function changedEndpoints(): { readonly log: Logger; readonly changed: Promise<v
   };
 }
 
-test("both proxies go on when none of the members is left that they began with", {
+test("both proxies keep working after all of their initial members are replaced", {
   skip,
 }, async () => {
   await withCluster({ programs: [program!] }, async (cluster) => {

@@ -1,4 +1,4 @@
-/** The command as it is built, in front of members that ask for certificates. */
+/** Runs the built proxy command in front of members that require client certificates. */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -15,7 +15,7 @@ import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 
 const command = join(fileURLToPath(import.meta.url), "../../../../bin/etcd");
 
-test("a gRPC proxy goes on with the certificate that takes the place of its first one", {
+test("a gRPC proxy switches to a renewed certificate", {
   skip: existsSync(command) ? skipWithout("openssl") : "the etcd command is not built",
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "proxy-renewal" });

@@ -13,7 +13,7 @@ const base: RaftConfig = {
   heartbeatTicks: 1,
 };
 
-test("resolveConfig() fills in what an etcd member uses", () => {
+test("resolveConfig() fills in etcd's defaults", () => {
   const { maxMessageBytes, maxApplyingBytes, maxUncommittedBytes, maxInflightMessages } =
     resolveConfig(base);
   assert.deepEqual(
@@ -27,7 +27,7 @@ test("resolveConfig() fills in what an etcd member uses", () => {
   );
 });
 
-test("resolveConfig() refuses knobs that contradict each other", () => {
+test("resolveConfig() rejects invalid or contradictory options", () => {
   const wrong: readonly Partial<RaftConfig>[] = [
     { id: 0n },
     { id: LOCAL_APPEND_THREAD },

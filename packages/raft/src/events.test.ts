@@ -6,7 +6,7 @@ import { createMessage, MessageType } from "./messages.ts";
 const id = 0x8e9e05c52164694dn;
 const other = 0xf298f5af21bd2aa1n;
 
-test("renderEvent() writes ids in hexadecimal, as the members of a real cluster need it", () => {
+test("renderEvent() formats 64-bit member IDs in hexadecimal", () => {
   const message = createMessage(MessageType.MsgVote, id);
   message.from = other;
   message.term = 12;

@@ -20,7 +20,7 @@ interface Shape {
   readonly lastTo: number;
 }
 
-/** A log that is stable up to one index and unstable up to another. */
+/** Returns a log with stable entries up to `stableTo`, and unstable entries up to `lastTo`. */
 function logOf({ dummy, stableTo, lastTo }: Shape): RaftLog {
   const storage = new MemoryStorage();
   if (dummy > 0) {
@@ -37,7 +37,7 @@ function logOf({ dummy, stableTo, lastTo }: Shape): RaftLog {
   return log;
 }
 
-test("slice() gives what is asked across the border to the unstable part, cut at the size", () => {
+test("slice() spans stable and unstable entries and respects the size limit", () => {
   const seed = 7;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 500; round++) {
@@ -61,7 +61,7 @@ test("slice() gives what is asked across the border to the unstable part, cut at
   }
 });
 
-test("slice() stops where storage gives less than it was asked for", () => {
+test("slice() stops if storage returns fewer entries than requested", () => {
   const log = logOf({ dummy: 0, stableTo: 4, lastTo: 6 });
   const original = log.storage.entries.bind(log.storage);
   log.storage.entries = (from, to, maxBytes) => {
@@ -76,7 +76,7 @@ test("slice() stops where storage gives less than it was asked for", () => {
   );
 });
 
-test("term() knows the dummy, and tells compacted from unavailable", () => {
+test("term() returns the dummy entry's term, and distinguishes compacted from unavailable", () => {
   const log = logOf({ dummy: 3, stableTo: 5, lastTo: 7 });
   assert.equal(log.term(2), "compacted");
   assert.equal(log.term(3), 1);
@@ -85,7 +85,7 @@ test("term() knows the dummy, and tells compacted from unavailable", () => {
   assert.equal(log.entriesFrom(2, 100), "compacted");
 });
 
-test("findByTerm() skips to where the logs may meet, and stops at what is unknown", () => {
+test("findByTerm() finds the last index at which the logs may match, and stops at an unknown term", () => {
   const log = logOf({ dummy: 0, stableTo: 0, lastTo: 0 });
   log.append([entry(1, 1), entry(2, 2), entry(3, 2), entry(4, 5)]);
   assert.deepEqual(log.findByTerm({ index: 4, term: 4 }), { index: 3, term: 2 });
@@ -96,7 +96,7 @@ test("findByTerm() skips to where the logs may meet, and stops at what is unknow
   assert.deepEqual(compacted.findByTerm({ index: 6, term: 0 }), { index: 4, term: 0 });
 });
 
-test("a log refuses what would break it", () => {
+test("the log rejects operations that would break its invariants", () => {
   const log = logOf({ dummy: 2, stableTo: 4, lastTo: 6 });
   assert.throws(() => log.commitTo(7), AssertionError);
   log.commitTo(5);
@@ -112,7 +112,7 @@ test("a log refuses what would break it", () => {
   assert.throws(() => log.slice({ from: 3, to: 9, maxBytes: 1 }), AssertionError);
 });
 
-test("nextCommitted() waits for the acknowledgement of what has reached the cap", () => {
+test("nextCommitted() waits for applied entries to be acknowledged once maxApplyingBytes is reached", () => {
   const storage = new MemoryStorage();
   const options = { storage, appliesOnlyStable: false, events: NO_EVENTS };
   const log = new RaftLog({ ...options, maxApplyingBytes: 20 });
@@ -120,7 +120,7 @@ test("nextCommitted() waits for the acknowledgement of what has reached the cap"
   log.commitTo(1);
   const batch = log.nextCommitted();
   log.acceptApplying(batch);
-  // Nothing more was committed then; now there is, and the room is still taken.
+  // Another entry is committed, but the first batch still exhausts the limit.
   log.commitTo(2);
   assert.deepEqual(log.nextCommitted(), []);
   log.appliedTo(1, entriesSizeBytes(batch));

@@ -19,7 +19,7 @@ function indexes(storage: MemoryStorage): string {
   return entries.map(({ Term, Index }) => `${Term}/${Index}`).join(" ");
 }
 
-test("append() extends, replaces from the first new index, and skips what is compacted", () => {
+test("append() extends the log, overwrites from the first new index, and skips compacted entries", () => {
   const storage = new MemoryStorage();
   storage.append([entry(1), entry(2), entry(3)]);
   storage.append([entry(2, 2)]);
@@ -34,7 +34,7 @@ test("append() extends, replaces from the first new index, and skips what is com
   assert.throws(() => storage.append([entry(6)]), AssertionError);
 });
 
-test("compact() keeps the term of what it drops last, and refuses to go back or beyond", () => {
+test("compact() keeps the term of the last dropped entry, and rejects an index outside the log", () => {
   const storage = new MemoryStorage();
   storage.append([entry(1), entry(2, 2), entry(3, 3)]);
   assert.equal(storage.compact(2), null);
@@ -50,7 +50,7 @@ test("compact() keeps the term of what it drops last, and refuses to go back or 
   assert.equal(storage.lastIndex(), 3);
 });
 
-test("an empty storage has the dummy (0, 0)", () => {
+test("an empty storage has the dummy entry (0, 0)", () => {
   const storage = new MemoryStorage();
   assert.equal(storage.firstIndex(), 1);
   assert.equal(storage.lastIndex(), 0);
@@ -58,7 +58,7 @@ test("an empty storage has the dummy (0, 0)", () => {
   assert.deepEqual(storage.initialState().hardState, { term: 0, vote: 0n, commit: 0 });
 });
 
-test("applySnapshot() replaces the log, but not by an older one", () => {
+test("applySnapshot() replaces the log unless the snapshot is out of date", () => {
   const storage = new MemoryStorage();
   storage.append([entry(1), entry(2)]);
   assert.equal(storage.applySnapshot(snapshotAt(9, 4)), true);
@@ -85,7 +85,7 @@ test("applySnapshot() at index 0 gives an empty log its first configuration", ()
   assert.deepEqual(storage.initialState().confState.voters, [7n]);
 });
 
-test("setInitialConfState() goes before the configuration of the snapshot", () => {
+test("setInitialConfState() takes precedence over the snapshot's configuration", () => {
   const storage = new MemoryStorage();
   storage.applySnapshot(snapshotAt(4));
   const confState = {
@@ -99,7 +99,7 @@ test("setInitialConfState() goes before the configuration of the snapshot", () =
   assert.equal(storage.initialState().confState, confState);
 });
 
-test("createSnapshot() remembers without compacting, and only goes forward", () => {
+test("createSnapshot() records a snapshot without compacting, and only at a higher index", () => {
   const storage = new MemoryStorage();
   storage.append([entry(1), entry(2, 2), entry(3, 2)]);
   const data = new Uint8Array([1]);
@@ -114,7 +114,7 @@ test("createSnapshot() remembers without compacting, and only goes forward", () 
   assert.throws(() => storage.createSnapshot(4, { confState: null, data }), AssertionError);
 });
 
-test("entries() gives at least one and otherwise what fits", () => {
+test("entries() returns as many entries as fit, but at least one", () => {
   const storage = new MemoryStorage();
   storage.append([entry(1), entry(2), entry(3)]);
   const count = (maxBytes: number): number => storage.entries(1, 4, maxBytes).length;

@@ -13,7 +13,7 @@ import {
   MessageType,
 } from "./messages.ts";
 
-test("entrySizeBytes() is what the encoder writes, at every size of its counters", () => {
+test("entrySizeBytes() matches the encoded size at every varint length", () => {
   const random = new SeededRandom(1);
   for (let bits = 0; bits <= 52; bits++) {
     for (const offset of [-1, 0, 1]) {
@@ -26,7 +26,7 @@ test("entrySizeBytes() is what the encoder writes, at every size of its counters
   }
 });
 
-test("countWithin() takes one entry whatever its size, then as many as fit", () => {
+test("countWithin() always counts the first entry, then as many as fit", () => {
   const entries = [100, 10, 10].map((length) => createEntry(0, new Uint8Array(length)));
   assert.equal(countWithin([], 0), 0);
   assert.equal(countWithin(entries, 0), 1);
@@ -36,7 +36,7 @@ test("countWithin() takes one entry whatever its size, then as many as fit", () 
   assert.equal(countWithin(entries, Number.POSITIVE_INFINITY), 3);
 });
 
-test("message types are local, answers or promises as the protocol has them", () => {
+test("message types are classified as local, response or gated according to the protocol", () => {
   const named = (test: (type: number) => boolean): string[] =>
     Object.entries(MessageType)
       .filter(([, type]) => test(type))

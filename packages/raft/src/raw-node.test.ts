@@ -36,7 +36,7 @@ function start(options: Partial<RaftConfig> = {}, storage = new MemoryStorage())
   return { node, storage };
 }
 
-/** Does what a Ready asks for, in synchronous mode. */
+/** Processes one Ready in synchronous mode. */
 function handle({ node, storage }: Member, applied: Entry[] = []): Ready {
   const ready = node.ready();
   storage.append(ready.entries);
@@ -49,7 +49,7 @@ function handle({ node, storage }: Member, applied: Entry[] = []): Ready {
   return ready;
 }
 
-/** Does what a Ready asks for, in asynchronous mode, to the end; the number of reads answered. */
+/** Processes every Ready in asynchronous mode, and returns the number of completed reads. */
 function pump({ node, storage }: Member, applied: Entry[] = []): number {
   let readsCount = 0;
   while (node.hasReady()) {
@@ -74,7 +74,7 @@ function pump({ node, storage }: Member, applied: Entry[] = []): number {
 
 const peers = [{ id: ID, context: latin1ToBytes("member") }];
 
-test("bootstrap() hands out the founding members as committed conf changes", () => {
+test("bootstrap() emits the initial members as committed conf changes", () => {
   const member = start();
   member.node.bootstrap([
     { id: 5n, context: null },
@@ -101,7 +101,7 @@ test("bootstrap() hands out the founding members as committed conf changes", () 
   assert.deepEqual(member.node.status().configuration.voters, [5n, ID]);
 });
 
-test("bootstrap() refuses a log that is not empty, and an empty list", () => {
+test("bootstrap() rejects a non-empty log and an empty peer list", () => {
   const member = start();
   assert.throws(() => member.node.bootstrap([]), AssertionError);
   member.node.bootstrap(peers);
@@ -129,7 +129,7 @@ for (const asyncStorageWrites of [false, true]) {
     const datas = ["a", "b", "c"].map(latin1ToBytes);
     assert.equal(node.propose(datas), null);
     run();
-    // The bytes go through by reference.
+    // The data is passed by reference, not copied.
     assert.deepEqual(
       applied.slice(-3).map(({ Data }) => datas.indexOf(Data!)),
       [0, 1, 2],
@@ -145,7 +145,7 @@ for (const asyncStorageWrites of [false, true]) {
   });
 }
 
-test("a restarted member hands out again what it was not told to be applied", () => {
+test("a restarted member re-emits the committed entries after its configured applied index", () => {
   const confState = {
     voters: [ID],
     learners: [],
@@ -167,7 +167,7 @@ test("a restarted member hands out again what it was not told to be applied", ()
   assert.equal(again.node.term, 2);
 });
 
-test("a stored commit index outside the log is an assertion, and so is such an applied index", () => {
+test("a commit or applied index outside the log fails an assertion", () => {
   const storage = new MemoryStorage();
   storage.append([{ Term: 1, Index: 1, Type: 0, Data: null }]);
   storage.setHardState({ term: 1, vote: 0n, commit: 2 });
@@ -177,7 +177,7 @@ test("a stored commit index outside the log is an assertion, and so is such an a
   start({ applied: 1 }, storage);
 });
 
-test("ready() twice, and advance() in the other mode, are assertions", () => {
+test("calling ready() twice, or advance() in asynchronous mode, fails an assertion", () => {
   const member = start();
   member.node.bootstrap(peers);
   member.node.ready();
@@ -188,7 +188,7 @@ test("ready() twice, and advance() in the other mode, are assertions", () => {
   assert.throws(() => other.node.advance(), AssertionError);
 });
 
-test("step() refuses local messages, strangers' answers and malformed messages", () => {
+test("step() rejects local messages, responses from unknown peers and malformed messages", () => {
   const { node } = start();
   node.bootstrap(peers);
   const message = (type: number, changes: Partial<Message> = {}): Message => ({
@@ -211,13 +211,13 @@ test("step() refuses local messages, strangers' answers and malformed messages",
   assert.equal(node.step(message(MessageType.MsgSnap, { snapshot })), "malformed");
   assert.equal(node.step(message(24)), "malformed");
   assert.equal(node.term, 1);
-  // An old member puts an empty snapshot into every message.
+  // Older releases include an empty snapshot in every message.
   const empty = { data: null, metadata: { confState: null, index: 0, term: 0 } };
   assert.equal(node.step(message(MessageType.MsgHeartbeat, { snapshot: empty })), null);
   assert.equal(node.lead, 5n);
 });
 
-test("a leader that was removed is not to be reached any more", () => {
+test("a removed leader is no longer reachable", () => {
   const { node } = start();
   node.bootstrap(peers);
   assert.equal(node.canReachLead, false);
@@ -230,7 +230,7 @@ test("a leader that was removed is not to be reached any more", () => {
   assert.equal(node.canReachLead, false);
 });
 
-test("a leader that has applied its own removal says so, and takes no proposal", () => {
+test("a leader that has applied its own removal reports it and drops proposals", () => {
   const member = start();
   const { node } = member;
   node.bootstrap(peers);
@@ -244,14 +244,14 @@ test("a leader that has applied its own removal says so, and takes no proposal",
   assert.equal(node.propose([new Uint8Array(1)]), "dropped");
 });
 
-test("a proposal without entries is an assertion, without a leader it is dropped", () => {
+test("an empty proposal fails an assertion, and a proposal without a leader is dropped", () => {
   const { node } = start();
   node.bootstrap(peers);
   assert.throws(() => node.propose([]), AssertionError);
   assert.equal(node.propose([latin1ToBytes("x")]), "dropped");
 });
 
-test("a conf change with an unknown transition, or undecodable, is an assertion at the leader", () => {
+test("an undecodable conf change or an unknown transition fails an assertion on the leader", () => {
   const member = start();
   member.node.bootstrap(peers);
   handle(member);
@@ -267,7 +267,7 @@ test("a conf change with an unknown transition, or undecodable, is an assertion 
   assert.throws(() => member.node.step(message), AssertionError);
 });
 
-test("a conf change that the configuration does not allow is an assertion when applied", () => {
+test("applying a conf change that the configuration does not allow fails an assertion", () => {
   const member = start();
   member.node.bootstrap(peers);
   const removal = { type: 1, nodeId: ID, context: null, id: 0n };
@@ -275,7 +275,7 @@ test("a conf change that the configuration does not allow is an assertion when a
   assert.deepEqual(member.node.applyConfChange({ ...removal, nodeId: 0n }).voters, [ID]);
 });
 
-test("step() leaves the entries of a proposal as they are, for others may hold them", () => {
+test("step() does not mutate a proposal's entries, which may be shared", () => {
   const member = start();
   member.node.bootstrap(peers);
   handle(member);
@@ -313,13 +313,13 @@ test("an acknowledgement beyond the leader's log has no effect", () => {
   assert.equal(follower?.match, 0);
 });
 
-test("reads that wait are bounded: what comes beyond is lost, and nothing else", () => {
+test("pending reads are bounded, and only the excess is dropped", () => {
   const member = start({ asyncStorageWrites: true });
   const { node } = member;
   node.bootstrap(peers);
   pump(member);
   node.campaign();
-  // The vote is durable, the first entry of the term is not: reads are parked.
+  // The vote is durable but the term's first entry is not, so reads are queued.
   const { storageAppend } = node.ready();
   for (const response of storageAppend!.responses) node.step(response);
   assert.equal(node.role, "leader");
@@ -328,7 +328,7 @@ test("reads that wait are bounded: what comes beyond is lost, and nothing else",
   assert.equal(pump(member), MAX_WAITING_READS);
 });
 
-test("status() is a copy, and shows progress only at a leader", () => {
+test("status() returns a copy, and includes progress only on a leader", () => {
   const member = start();
   member.node.bootstrap(peers);
   handle(member);
@@ -342,7 +342,7 @@ test("status() is a copy, and shows progress only at a leader", () => {
   assert.equal(member.node.status().progress[0]!.match, 2);
 });
 
-test("a member without asynchronous storage answers nobody through the local threads", () => {
+test("a member without asynchronous storage sends no messages to the local threads", () => {
   const member = start();
   member.node.bootstrap(peers);
   member.node.campaign();
@@ -352,7 +352,7 @@ test("a member without asynchronous storage answers nobody through the local thr
   assert.ok(ready.messages.every(({ to }) => to !== LOCAL_APPEND_THREAD));
 });
 
-test("a draw outside its range is an assertion", () => {
+test("a draw() result outside its range fails an assertion", () => {
   assert.throws(() => start({ draw: (bound) => bound }), AssertionError);
   assert.throws(() => start({ draw: () => 0.5 }), AssertionError);
 });

@@ -5,7 +5,7 @@ import { ReadQueue } from "./read-queue.ts";
 
 const read = (index: number) => ({ request: createMessage(MessageType.MsgReadIndex, 0n), index });
 
-test("context() is the newest position in eight bytes, little-endian, while reads wait", () => {
+test("context() encodes the newest position as eight little-endian bytes while reads are pending", () => {
   const queue = new ReadQueue();
   assert.equal(queue.context(), null);
   for (let i = 0; i < 0x102; i++) queue.push(read(i));
@@ -13,7 +13,7 @@ test("context() is the newest position in eight bytes, little-endian, while read
   assert.equal(queue.positionOf(queue.context()!), 0x102);
 });
 
-test("positionOf() takes nothing that the queue cannot have sent", () => {
+test("positionOf() ignores a context that the queue cannot have sent", () => {
   const queue = new ReadQueue();
   queue.push(read(1));
   assert.equal(queue.positionOf(new Uint8Array([2, 0, 0, 0, 0, 0, 0, 0])), 0);
@@ -22,7 +22,7 @@ test("positionOf() takes nothing that the queue cannot have sent", () => {
   assert.equal(queue.positionOf(new Uint8Array([1, 0, 0, 0, 0, 0, 0, 0])), 1);
 });
 
-test("confirm() answers each read once, oldest first, with the index of its arrival", () => {
+test("confirm() returns each read once, oldest first, with the index recorded on arrival", () => {
   const queue = new ReadQueue();
   for (const index of [5, 6, 7]) queue.push(read(index));
   const confirmed = (position: number): number[] =>

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import type { RawNode } from "./index.ts";
 
-test("the example of the README runs, and applies its proposal", async () => {
+test("the README's example runs and applies its proposal", async () => {
   const readme = readFileSync(new URL("../README.md", import.meta.url), "utf8");
   const code = /```js\n([\s\S]*?)```/.exec(readme)?.[1];
   assert.ok(code !== undefined);

@@ -108,7 +108,7 @@ test("foreign keys under the name are never reported as the leader", async () =>
   assert.deepEqual([await leaderValue(), values], ["a", ["a"]]);
 });
 
-test("observers receive each leader and proclaimed value; observeLeadership also vacancies", async () => {
+test("observers receive each leader and proclaimed value, and observeLeadership also reports vacancies", async () => {
   const { store, calls, elect, observe } = setUp();
   const leaders = observe(observeLeaders);
   const leadership = observe(observeLeadership);

@@ -1,6 +1,6 @@
 /**
- * The recorded gateway scenario of etcd 3.7.1 against a running member: curl's output, byte by
- * byte.
+ * Replays the recorded gateway scenario of etcd 3.7.1 against a running member, and compares curl's
+ * output byte for byte.
  */
 
 import assert from "node:assert/strict";
@@ -27,8 +27,8 @@ interface GoldenLine {
 }
 
 /**
- * Lease ids that the server chose, figures that differ from run to run (the hash of the whole file
- * among them), unrecorded carriage returns.
+ * Masks server-chosen lease IDs and numbers that vary between runs, including the database hash.
+ * Also strips carriage returns, which were not recorded.
  */
 function normalised(text: string, command: string): string {
   if (/\/maintenance\/hash /.test(command)) return text.replace(/"hash":\d+/, '"hash":<n>');
@@ -65,7 +65,7 @@ const missing = !existsSync(golden)
     ? "curl is not installed"
     : false;
 
-test("the gateway answers the recorded scenario as etcd 3.7.1 does", {
+test("the gateway responds to the recorded scenario as etcd 3.7.1 does", {
   skip: missing,
 }, async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "kvorum-gateway-"));

@@ -69,7 +69,7 @@ test("a fresh member has etcd's ids, starts at revision 1 and writes revision 2 
   assert.equal(found.kvs[0]!.createRevision, 2);
 });
 
-test("a member that fails within an entry applies all of it after a restart", async (t) => {
+test("a member that fails partway through an entry applies all of it after a restart", async (t) => {
   const dataDir = temporaryDirectory(t);
   const first = await running(t, dataDir);
   await put(first.channel, "a", "0");
@@ -95,7 +95,7 @@ test("a member that fails within an entry applies all of it after a restart", as
   );
 });
 
-test("what was acknowledged is there after a stop in good order and a restart", async (t) => {
+test("acknowledged writes survive a graceful shutdown and restart", async (t) => {
   const dataDir = temporaryDirectory(t);
   const first = await running(t, dataDir);
   for (let i = 0; i < 50; i++) await put(first.channel, `key-${i % 7}`, String(i));
@@ -132,7 +132,7 @@ test("a watch from an old revision is complete after a restart", async (t) => {
   );
 });
 
-test("errors come with etcd's code and text", async (t) => {
+test("errors use etcd's status codes and messages", async (t) => {
   const { channel } = await running(t, temporaryDirectory(t));
   const cases: [string, Uint8Array, number, string][] = [
     [
@@ -169,11 +169,11 @@ test("errors come with etcd's code and text", async (t) => {
   }
 });
 
-test("a member that differs from its peers refuses a restart with the flags of its bootstrap", async (t) => {
+test("a member whose data differs from its peers' fails to restart with its bootstrap flags", async (t) => {
   const dataDir = temporaryDirectory(t);
   const first = await running(t, dataDir);
   const revision = await put(first.channel, "a", "1");
-  // A learner that answers nothing but hashes: it takes no part in the quorum.
+  // A fake learner that serves only hash requests, so it does not affect the quorum.
   let hash = 1;
   const peer = createServer((request, response) => {
     const isAsked = request.url === "/members/hashkv";
@@ -197,7 +197,7 @@ test("a member that differs from its peers refuses a restart with the flags of i
   await running(t, dataDir, flags);
 });
 
-test("a port in use is found before the other members are discovered", async (t) => {
+test("a port in use is detected before discovery starts", async (t) => {
   const taken = createServer();
   await new Promise<void>((resolve) => taken.listen(0, "127.0.0.1", resolve));
   t.after(() => taken.close());
@@ -215,7 +215,7 @@ test("a second member cannot use the directory of a running one", async (t) => {
   await assert.rejects(startServer(testConfig({ dataDir }), testLogger()), /lock/);
 });
 
-test("only a member that has to wait for a leader says so, once", async (t) => {
+test("a member calls awaitingLeader once, and only if it has to wait for a leader", async (t) => {
   const urls = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
   const waiting: string[] = [];
   const start = (name: string, flags: readonly string[]): Promise<RunningServer> => {

@@ -44,17 +44,17 @@ function serverParts(
   return parts as unknown as ServerParts;
 }
 
-test("watches of the v2 API end when their connections take no more requests", async () => {
+test("v2 watches are closed after their connections stop accepting requests", async () => {
   const steps: string[] = [];
   const close = async (): Promise<void> => {
     steps.push("connections close");
   };
   await shutDown(serverParts(steps, new FakeTime(), close));
-  // Whoever watches asks again at once, on the same connection if that is open.
+  // A watching client retries immediately, on the same connection if it is still open.
   assert.deepEqual(steps, ["another member leads", "connections close", "watches end"]);
 });
 
-test("clients are not cut for a time in which the process itself stood still", async () => {
+test("the shutdown grace period excludes time during which the process was suspended", async () => {
   const waiting = new Set<() => void>();
   const timers: Timers = {
     after(_delayMs, callback) {

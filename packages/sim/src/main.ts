@@ -1,6 +1,6 @@
 /**
- * The simulator's command: many seeds, one seed again, or a failing seed made smaller. Ends with
- * status 1 if a seed failed, and prints for each one command that replays it.
+ * The simulator CLI. Runs many seeds, replays one seed, or shrinks a failing seed. If any seed
+ * fails, prints a replay command for each failure and exits with status 1.
  */
 
 import { appendFileSync } from "node:fs";
@@ -9,7 +9,7 @@ import { makePlan, type Plan, takeShares } from "./run/plan.ts";
 import { type RunResult, runSeed } from "./run/run-seed.ts";
 import { shrink } from "./run/shrink.ts";
 
-/** One seed in so many runs twice, to see that it does the same. */
+/** One in this many seeds runs twice, to check determinism. */
 const TWICE_EVERY = 100;
 const COMMAND = "node packages/sim/dist/main.js";
 

@@ -20,7 +20,7 @@ function freshDirectory(): string {
   return directory;
 }
 
-test("openDataDirectory() creates the layout with mode 0700 and reports what is there", () => {
+test("openDataDirectory() creates the layout with mode 0700 and reports existing content", () => {
   const fileSystem = new NodeFileSystem();
   const path = join(freshDirectory(), "a", "b.etcd");
   let directory = openDataDirectory({ fileSystem, path });
@@ -55,7 +55,7 @@ test("openDataDirectory() creates the layout with mode 0700 and reports what is 
   directory.release();
 });
 
-test("openDataDirectory() refuses a second member, and admits it after the first one let go", () => {
+test("openDataDirectory() rejects a second member until the first releases the lock", () => {
   const fileSystem = new NodeFileSystem();
   const path = freshDirectory();
   const first = openDataDirectory({ fileSystem, path });
@@ -64,7 +64,7 @@ test("openDataDirectory() refuses a second member, and admits it after the first
   openDataDirectory({ fileSystem, path }).release();
 });
 
-test("the lock of a killed process is free at once", async () => {
+test("the lock of a killed process is released immediately", async () => {
   const path = freshDirectory();
   const script = `
     import { NodeFileSystem, openDataDirectory } from ${JSON.stringify(new URL("./index.js", import.meta.url))};
@@ -82,7 +82,7 @@ test("the lock of a killed process is free at once", async () => {
   openDataDirectory({ fileSystem, path }).release();
 });
 
-test("openDataDirectory() names the path that it cannot use", () => {
+test("openDataDirectory() names the unusable path in its error", () => {
   const disk = new SimulatedDisk();
   const fileSystem = disk.fileSystem();
   fileSystem.open("/file", "create").close();

@@ -10,7 +10,7 @@ function failsWith(code: string, action: () => unknown): void {
   assert.throws(action, (error) => error instanceof StorageError && error.code === code);
 }
 
-test("files keep what was written, and zeros where nothing was", () => {
+test("files keep written data and read unwritten ranges as zeros", () => {
   const files = new MemoryFileSystem();
   files.makeDirectory("/data/member");
   const file = files.open("/data/member/log", "create");
@@ -24,7 +24,7 @@ test("files keep what was written, and zeros where nothing was", () => {
   assert.equal(text(files.open("/data/member/log", "read").read(4, 2)), "he");
 });
 
-test("names are listed, renamed with what is below them, and removed", () => {
+test("paths can be listed, renamed with their children, and removed", () => {
   const files = new MemoryFileSystem();
   files.makeDirectory("/a/b");
   files.open("/a/b/one", "create").write(0, bytes("1"));
@@ -40,7 +40,7 @@ test("names are listed, renamed with what is below them, and removed", () => {
   assert.deepEqual(files.list("/a"), []);
 });
 
-test("what a disk refuses is refused with the same errors", () => {
+test("invalid operations fail with the same errors as on a real disk", () => {
   const files = new MemoryFileSystem();
   failsWith("not-found", () => files.open("/x", "read"));
   failsWith("not-found", () => files.open("/nowhere/x", "create"));
@@ -50,7 +50,7 @@ test("what a disk refuses is refused with the same errors", () => {
   failsWith("not-found", () => files.list("/y"));
 });
 
-test("one open file at a time has the lock, until it is closed", () => {
+test("only one open file holds the lock, until it is closed", () => {
   const files = new MemoryFileSystem();
   const first = files.open("/lock", "create");
   const second = files.open("/lock", "write");

@@ -21,7 +21,7 @@ function freeBytes(t: TestContext, statfs: () => object, uid: number): number {
   }
 }
 
-test("freeBytes() is what this process may use, and no limit where the system does not tell", (t) => {
+test("freeBytes() returns the space available to this process, or Infinity if it is unknown", (t) => {
   const disk = { blocks: 1000, bfree: 50, bavail: 0, bsize: 4096 };
   const tell = (): object => disk;
   const refuse = (): never => {
@@ -34,7 +34,7 @@ test("freeBytes() is what this process may use, and no limit where the system do
   assert.equal(freeBytes(t, refuse, 0), Number.POSITIVE_INFINITY);
 });
 
-test("a large file loses its name at once, and is freed in the pool unless its room is needed", (t) => {
+test("a large file is unlinked immediately and freed on the thread pool, unless space is low", (t) => {
   const directory = fs.mkdtempSync(join(tmpdir(), "kvorum-files-"));
   const disk = { blocks: 1, bfree: 1, bavail: 1, bsize: 2 ** 40 };
   t.mock.method(fs, "statfsSync", (() => disk) as never);

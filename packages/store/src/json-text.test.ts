@@ -67,7 +67,7 @@ test("parseJson() rejects invalid JSON", () => {
   }
 });
 
-test("parseJson() is linear on hostile text", () => {
+test("parseJson() runs in linear time on adversarial input", () => {
   const text = `"${"\\\\".repeat(500_000)}"`;
   assert.equal((parseJson(text) as string).length, 500_000);
   assert.throws(() => parseJson("[".repeat(1_000_000)), JsonError);

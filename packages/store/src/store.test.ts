@@ -16,7 +16,7 @@ interface ModelKey {
   readonly lease: bigint;
 }
 
-/** The keys of a store at one revision, in the plainest form; whole states are kept. */
+/** A naive reference model of the store that keeps a full copy of the keys at each revision. */
 class Model {
   revision = 1;
   readonly states = new Map<number, Map<string, ModelKey>>([[1, new Map()]]);
@@ -156,7 +156,7 @@ test("Store agrees with a plain model over puts, deletes, txns, leases, compacti
   }
 });
 
-test("two stores that apply the same entries have equal hashes, whatever else they did", () => {
+test("two stores that apply the same entries have equal hashes, regardless of local activity", () => {
   const random = new SeededRandom(SEED);
   const a = new StoreHarness({ hashSeed: 1 });
   const b = new StoreHarness({ hashSeed: 2 });
@@ -180,7 +180,7 @@ test("two stores that apply the same entries have equal hashes, whatever else th
   assert.deepEqual(a.hashKv(0), b.hashKv(0), `seed ${SEED}`);
 });
 
-test("a watcher gets the changes of one txn in one batch, in order, with previous pairs", () => {
+test("a watcher receives a txn's changes in one batch, in order, with previous values", () => {
   const h = new StoreHarness();
   const batches: WatchBatch[] = [];
   h.put("a", "1"); // 2
@@ -225,7 +225,7 @@ test("a watcher gets the changes of one txn in one batch, in order, with previou
   );
 });
 
-test("counters count operations, and transactions only of more than one", () => {
+test("counters count every operation, but only transactions with more than one operation", () => {
   const h = new StoreHarness();
   h.put("a", "12");
   h.put("b", "3", { prevKv: true });
@@ -257,7 +257,7 @@ test("reload() replaces everything but the watchers", () => {
   assert.deepEqual(h.list("\0", { rangeEnd: "\0" }), ["k=leader@2"]);
 });
 
-test("recordBefore() and scanEvents() of the history read what was written", () => {
+test("history.recordBefore() and history.scanEvents() return the written records", () => {
   const h = new StoreHarness();
   h.put("k", "1"); // 2
   h.put("k", "2"); // 3
@@ -277,7 +277,7 @@ test("recordBefore() and scanEvents() of the history read what was written", () 
   assert.notEqual(history.recordBefore("k", 4), null);
 });
 
-test("open() of a damaged backend names what is wrong", () => {
+test("open() reports malformed records in a corrupt backend", () => {
   const damage: [Uint8Array, Uint8Array][] = [
     [new Uint8Array(5), new Uint8Array(0)],
     [new Uint8Array(17), new Uint8Array([0xff])],

@@ -17,7 +17,7 @@ export class ClientRelay {
     );
   }
 
-  /** Resolves with the port. */
+  /** Starts listening and resolves with the bound port. */
   listen(port: number): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#server.once("error", reject);

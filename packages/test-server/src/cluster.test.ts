@@ -1,11 +1,11 @@
-/** Clusters of test members: cut, paused, stopped, and started a hundred times. */
+/** Tests test-server clusters with partitions, pauses and repeated starts and stops. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Etcd, Mutex } from "@kvorum/library";
 import { startEtcd } from "./index.ts";
 
-test("a majority goes on, and who was cut off catches up", async () => {
+test("the majority keeps working during a partition, and the isolated member catches up", async () => {
   await using server = await startEtcd({ members: 3 });
   const etcd = server.client();
   await etcd.put("k", "1");
@@ -20,7 +20,7 @@ test("a majority goes on, and who was cut off catches up", async () => {
   assert.equal(await cutOff.get("k"), "2");
 });
 
-test("a paused holder finds its lock lost, and what it writes is refused", async () => {
+test("a paused lock holder loses its lock, and its fenced write is rejected", async () => {
   await using server = await startEtcd({ members: 3 });
   using paused = new Etcd(server.members[0]!.url);
   using others = new Etcd(server.members.slice(1).map(({ url }) => url));
@@ -37,7 +37,7 @@ test("a paused holder finds its lock lost, and what it writes is refused", async
   assert.ok(second.isHeld);
 });
 
-test("servers start and stop again and again without leaving anything behind", async () => {
+test("repeatedly starting and stopping servers leaks no handles", async () => {
   const before = process.getActiveResourcesInfo().length;
   for (let i = 0; i < 100; i++) {
     const server = await startEtcd();
@@ -48,7 +48,7 @@ test("servers start and stop again and again without leaving anything behind", a
   assert.ok(left <= 2, `${left} handles are left: ${process.getActiveResourcesInfo().join(", ")}`);
 });
 
-test("startEtcd() says why it cannot start", async () => {
+test("startEtcd() reports why it cannot start", async () => {
   await assert.rejects(startEtcd({ members: 0 }), /1 to 7 members/);
   await assert.rejects(startEtcd({ flags: { "no-such-flag": 1 } }), /no-such-flag/);
 });

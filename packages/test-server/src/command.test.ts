@@ -29,7 +29,7 @@ function surroundings() {
   };
 }
 
-test("the test server tells where it is, and ends when it is told to", async () => {
+test("the test server prints its endpoints and exits when stdin closes", async () => {
   const around = surroundings();
   const code = runTestServer(["--json", "--with-stdin"], around);
   await around.isReady;
@@ -40,7 +40,7 @@ test("the test server tells where it is, and ends when it is told to", async () 
   assert.equal(await code, 0);
 });
 
-test("arguments that it does not know are refused with the usage", async () => {
+test("invalid arguments are rejected with a usage error", async () => {
   const around = surroundings();
   assert.equal(await runTestServer(["--port", "x"], around), 2);
   assert.equal(await runTestServer(["--prot", "1"], around), 2);

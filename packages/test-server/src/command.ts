@@ -21,7 +21,7 @@ export interface TestServerSurroundings {
   stdinClosed(): Promise<void>;
 }
 
-/** Resolves with the exit code. */
+/** Runs the test server and resolves with the exit code. */
 export async function runTestServer(
   args: readonly string[],
   environment: TestServerSurroundings,

@@ -13,10 +13,13 @@ import { startEtcd } from "./index.ts";
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 
 /**
- * A step starts the header's next command and waits for a pattern in its output. `[n, pattern]` waits for
- * the output of command `n`, and `[n, signal]` sends it a signal. "exit" waits until the latest command has
- * succeeded, "repeat" runs the next command until the first one has printed something, and "dig" stands in
- * for that command.
+ * One step of an example's scenario:
+ * - A pattern starts the header's next command and waits for the pattern in its output.
+ * - `[n, pattern]` waits for the pattern in the output of command `n`.
+ * - `[n, signal]` sends a signal to command `n`.
+ * - "exit" waits for the latest command to exit successfully.
+ * - "repeat" reruns the next command until the first command has printed something.
+ * - "dig" emulates the `dig` command.
  */
 type Step = RegExp | readonly [number, RegExp | NodeJS.Signals] | "exit" | "repeat" | "dig";
 const START = /^/;

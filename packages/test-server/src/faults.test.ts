@@ -1,7 +1,7 @@
 /**
- * Recipes while members stop, pause and lose each other. All that counts is read from the recorded
- * history afterwards: no lock had two holders, no item and no addition was lost, no event was skipped.
- * KVORUM_SEED repeats a run, KVORUM_SIMULATED_MINUTES makes it longer.
+ * Runs the recipes while members are stopped, paused and partitioned, then checks the recorded
+ * history: no lock had two holders, no queue item or counter increment was lost, and no event was
+ * skipped. Set KVORUM_SEED to reproduce a run, and KVORUM_SIMULATED_MINUTES to run longer.
  */
 
 import assert from "node:assert/strict";
@@ -28,13 +28,13 @@ test(`recipes under faults, seed ${seed}, ${minutes} simulated minutes`, async (
   const stop = new AbortController();
   const { signal } = stop;
   const etcd = server.client({ timeoutMs: 2_000 });
-  /** For what must succeed, however busy the machine is. */
+  /** A client with a long timeout, for calls that must succeed even on a busy host. */
   const judge = server.client({ timeoutMs: 60_000 });
   const start = (await judge.list({}, { limit: 1 })).revision + 1;
 
   const pushed = new Set<string>();
   const finished: string[] = [];
-  /** The answer to `finish()` got lost. */
+  /** Items whose `finish()` response was lost. */
   const perhapsFinished = new Set<string>();
   const sums = { certain: 0, possible: 0 };
   const seen: string[] = [];
@@ -101,14 +101,17 @@ test(`recipes under faults, seed ${seed}, ${minutes} simulated minutes`, async (
   const history: string[] = [];
   const { revision: end } = await judge.put("log/end", "");
   await follow(judge, { start, signal: null, seen: history, end });
-  assert.deepEqual(seen, history.slice(0, seen.length), "the watch skipped or doubled an event");
+  assert.deepEqual(seen, history.slice(0, seen.length), "the watch skipped or duplicated an event");
   for (const log of ["log/lock", "log/leader"]) assertOneAtATime(history, log);
   const counts = { finished: finished.length, sum, seen: seen.length };
   t.diagnostic(JSON.stringify(counts));
   for (const [name, count] of Object.entries(counts)) assert.ok(count > 0, `nothing ${name}`);
 });
 
-/** Does it again and again; that calls fail is what the faults are for, and a lost lease too. */
+/**
+ * Runs `work` in a loop until `signal` is aborted. Ignores client errors and lost leases, which are
+ * expected under faults.
+ */
 async function repeat(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
   while (!signal.aborted) {
     try {
@@ -121,7 +124,7 @@ async function repeat(signal: AbortSignal, work: () => Promise<void>): Promise<v
   }
 }
 
-/** Writes under the holding's condition, as everything has to that it protects. */
+/** Writes to `key` in transactions fenced by the lock's condition, then releases the lock. */
 async function signWhileHeld(
   etcd: Etcd,
   key: string,
@@ -150,7 +153,7 @@ async function follow(
   }
 }
 
-/** Tokens only grow from entry to entry, and each has one holder. */
+/** Asserts that fencing tokens never decrease, and that each token has a single holder. */
 function assertOneAtATime(history: readonly string[], log: string): void {
   let last = { token: 0, name: "" };
   const entries = history.map((line) => line.split(" ")).filter(([, key]) => key === log);
@@ -183,7 +186,10 @@ async function makeTrouble(server: TestEtcd, random: SeededRandom): Promise<void
   }
 }
 
-/** Up to ten seconds, in parts between which clients get answers. */
+/**
+ * Advances the clock by up to ten seconds, one second at a time so that clients can receive
+ * responses.
+ */
 async function passTime(server: TestEtcd, random: SeededRandom): Promise<number> {
   const parts = 1 + random.below(10);
   for (let i = 0; i < parts; i++) {

@@ -44,49 +44,55 @@ scenario("misspelled transactions neither compile nor run", async (etcd) => {
   assert.equal(await etcd.count({}), 0);
 });
 
-scenario("options that change a call are rejected, and others warn once", async (etcd, server) => {
-  const bad = (options: unknown) => options as never;
-  for (const [call, message] of [
-    [() => etcd.put("k", "v", bad({ ttl: 1 })), /"ttlSeconds"/],
-    [() => etcd.put("k", "v", bad(60)), /must be an object/],
-    [() => etcd.watch("p/", bad({ prefix: true })), /\{ prefix: "p\/" \}/],
-    [() => new Etcd(bad({ hosts: server.url })), /"endpoints"/],
-    [() => new Etcd({ endpoints: server.url, tls: { ca: "certs/ca.pem" } }), /PEM/],
-    [() => etcd.delete("p/", bad({ recursive: true })), /deleteAll/],
-    [() => etcd.list({}, bad({ sort: { by: "key", order: "desc" } })), /"descending"/],
-    [() => etcd.watch("k", bad({ only: "PUT" })), /"put"/],
-    [() => etcd.json().put("k", { users: new Map([["ann", 1]]) }), /Map/],
-    [() => etcd.auth.grantPermission("r", bad("readwrite"), "k"), /"read and write"/],
-    [() => etcd.auth.addUser("u", bad(undefined)), /password/],
-    [() => new Mutex(etcd, "m").acquire(bad({ ttl: 1 })), /"ttlSeconds"/],
-    [() => etcd.raw.kv.range(bad({ range_end: "z" })), /rangeEnd/],
-    [() => server.partition(bad("default")), /array/],
-  ] as const) {
-    await assert.rejects(async () => await call(), typeError(message));
-  }
-  const warnings: string[] = [];
-  const onWarning = ({ message }: Error) => void warnings.push(message);
-  process.on("warning", onWarning);
-  for (const _ of [1, 2]) await etcd.get("k", bad({ label: "x" }));
-  process.off("warning", onWarning);
-  assert.deepEqual(warnings, ['get(): unknown option "label"']);
-});
+scenario(
+  "unknown options that would change a call's behavior are rejected; others warn once",
+  async (etcd, server) => {
+    const bad = (options: unknown) => options as never;
+    for (const [call, message] of [
+      [() => etcd.put("k", "v", bad({ ttl: 1 })), /"ttlSeconds"/],
+      [() => etcd.put("k", "v", bad(60)), /must be an object/],
+      [() => etcd.watch("p/", bad({ prefix: true })), /\{ prefix: "p\/" \}/],
+      [() => new Etcd(bad({ hosts: server.url })), /"endpoints"/],
+      [() => new Etcd({ endpoints: server.url, tls: { ca: "certs/ca.pem" } }), /PEM/],
+      [() => etcd.delete("p/", bad({ recursive: true })), /deleteAll/],
+      [() => etcd.list({}, bad({ sort: { by: "key", order: "desc" } })), /"descending"/],
+      [() => etcd.watch("k", bad({ only: "PUT" })), /"put"/],
+      [() => etcd.json().put("k", { users: new Map([["ann", 1]]) }), /Map/],
+      [() => etcd.auth.grantPermission("r", bad("readwrite"), "k"), /"read and write"/],
+      [() => etcd.auth.addUser("u", bad(undefined)), /password/],
+      [() => new Mutex(etcd, "m").acquire(bad({ ttl: 1 })), /"ttlSeconds"/],
+      [() => etcd.raw.kv.range(bad({ range_end: "z" })), /rangeEnd/],
+      [() => server.partition(bad("default")), /array/],
+    ] as const) {
+      await assert.rejects(async () => await call(), typeError(message));
+    }
+    const warnings: string[] = [];
+    const onWarning = ({ message }: Error) => void warnings.push(message);
+    process.on("warning", onWarning);
+    for (const _ of [1, 2]) await etcd.get("k", bad({ label: "x" }));
+    process.off("warning", onWarning);
+    assert.deepEqual(warnings, ['get(): unknown option "label"']);
+  },
+);
 
-scenario("conditions apply all tests, and a lock's works in any namespace", async (etcd) => {
-  await etcd.put("k", "v");
-  const wrong = await etcd.transaction({ if: [{ key: "k", exists: true, value: "WRONG" }] });
-  assert.equal(wrong.succeeded, false);
-  const lock = await new Mutex(etcd.namespace("b/"), "m").acquire();
-  const isFenced = async () =>
-    (await etcd.namespace("a/").transaction({ if: [lock.condition] })).succeeded;
-  assert.equal(await isFenced(), true);
-  await lock.release();
-  assert.equal(await isFenced(), false);
-  await etcd.json<number>().update("n", async (n) => (n ?? 0) + 1);
-  assert.equal(await etcd.get("n"), "1");
-});
+scenario(
+  "a condition checks all of its fields, and a lock's condition works in any namespace",
+  async (etcd) => {
+    await etcd.put("k", "v");
+    const wrong = await etcd.transaction({ if: [{ key: "k", exists: true, value: "WRONG" }] });
+    assert.equal(wrong.succeeded, false);
+    const lock = await new Mutex(etcd.namespace("b/"), "m").acquire();
+    const isFenced = async () =>
+      (await etcd.namespace("a/").transaction({ if: [lock.condition] })).succeeded;
+    assert.equal(await isFenced(), true);
+    await lock.release();
+    assert.equal(await isFenced(), false);
+    await etcd.json<number>().update("n", async (n) => (n ?? 0) + 1);
+    assert.equal(await etcd.get("n"), "1");
+  },
+);
 
-scenario("live copies keep the last good value and miss no write", async (etcd) => {
+scenario("LiveValue and LiveMap keep the last valid value and miss no writes", async (etcd) => {
   const keys: unknown[] = [];
   const options = { onUnreadable: ({ key }: { key?: string }) => void keys.push(key) };
   const key = "services/api/1";
@@ -107,7 +113,7 @@ scenario("live copies keep the last good value and miss no write", async (etcd) 
 
 scenario("a failing job backs off, then becomes a dead letter", async (etcd, server) => {
   const queue = new Queue(etcd, "q", { maxAttempts: 2, retryDelaySeconds: 100 });
-  // An item as release 0.1.0 wrote it.
+  // An item in the format of release 0.1.0.
   const id = "00000-0000000000000001-released";
   await etcd.put(`q/items/${id}`, "bad");
   await queue.push("good");
@@ -260,42 +266,45 @@ scenario("a raw keep-alive stream responds after a half-close, then finishes", a
   assert.deepEqual(renewals, [[ID, 600]]);
 });
 
-scenario("permissionsOf() in a namespace returns the part within it", async (etcd, server) => {
-  const { auth } = server.client({ namespace: "m/", timeoutMs: 60_000 });
-  const cases = [
-    ["m/k", "k"],
-    [{ prefix: "m/p/" }, { prefix: "p/" }],
-    [
-      { from: "m/a", to: "m/c" },
-      { from: "a", to: "c" },
-    ],
-    [{ from: "a", to: "m/c" }, { to: "c" }],
-    [{ from: "m/x", to: "z" }, { from: "x" }],
-    [{ from: "m/x" }, { from: "x" }],
-    [{ prefix: "m/" }, {}],
-    [{}, {}],
-    ["other", null],
-    [{ prefix: "n/" }, null],
-    [{ from: "a", to: "m/" }, null],
-    [{ from: "m0" }, null],
-  ] as const;
-  for (const [index, [granted, key]] of cases.entries()) {
-    const role = `r${index}`;
-    await auth.addRole(role);
-    await etcd.auth.grantPermission(role, "read", granted);
-    const expected = key === null ? [] : [{ access: "read", key }];
-    assert.deepEqual(await auth.permissionsOf(role), expected, JSON.stringify(granted));
-  }
+scenario(
+  "permissionsOf() in a namespace returns only the ranges inside the namespace",
+  async (etcd, server) => {
+    const { auth } = server.client({ namespace: "m/", timeoutMs: 60_000 });
+    const cases = [
+      ["m/k", "k"],
+      [{ prefix: "m/p/" }, { prefix: "p/" }],
+      [
+        { from: "m/a", to: "m/c" },
+        { from: "a", to: "c" },
+      ],
+      [{ from: "a", to: "m/c" }, { to: "c" }],
+      [{ from: "m/x", to: "z" }, { from: "x" }],
+      [{ from: "m/x" }, { from: "x" }],
+      [{ prefix: "m/" }, {}],
+      [{}, {}],
+      ["other", null],
+      [{ prefix: "n/" }, null],
+      [{ from: "a", to: "m/" }, null],
+      [{ from: "m0" }, null],
+    ] as const;
+    for (const [index, [granted, key]] of cases.entries()) {
+      const role = `r${index}`;
+      await auth.addRole(role);
+      await etcd.auth.grantPermission(role, "read", granted);
+      const expected = key === null ? [] : [{ access: "read", key }];
+      assert.deepEqual(await auth.permissionsOf(role), expected, JSON.stringify(granted));
+    }
 
-  await auth.addRole("own");
-  for (const selection of ["k", { prefix: "p/" }, { from: "x" }, { to: "c" }, {}]) {
-    await auth.grantPermission("own", "write", selection);
-    const permissions = await auth.permissionsOf("own");
-    assert.deepEqual(permissions, [{ access: "write", key: selection }]);
-    await auth.revokePermission("own", permissions[0]!.key);
-    assert.deepEqual(await etcd.auth.permissionsOf("own"), []);
-  }
-});
+    await auth.addRole("own");
+    for (const selection of ["k", { prefix: "p/" }, { from: "x" }, { to: "c" }, {}]) {
+      await auth.grantPermission("own", "write", selection);
+      const permissions = await auth.permissionsOf("own");
+      assert.deepEqual(permissions, [{ access: "write", key: selection }]);
+      await auth.revokePermission("own", permissions[0]!.key);
+      assert.deepEqual(await etcd.auth.permissionsOf("own"), []);
+    }
+  },
+);
 
 scenario("permissions, endpoint lists and credentials in URLs", async ({ auth }, { url }) => {
   await auth.addRole("r");

@@ -1,4 +1,6 @@
-/** The client library's keys, values, transactions, watches and leases, on a real member. */
+/**
+ * Tests the client library's keys, values, transactions, watches and leases against a real member.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -67,14 +69,14 @@ test("ranges: all, prefix, bounds, sorted, limited, counted, scanned", async () 
   const scanned: string[] = [];
   for await (const { key } of etcd.scan({}, { pageSize: 2 })) {
     scanned.push(key);
-    // What changes meanwhile is not seen: all pages are of one revision.
+    // All pages are read at the same revision, so the scan does not see this delete.
     await etcd.delete("c");
   }
   assert.deepEqual(scanned, ["a", "b/1", "b/2", "b/3", "c"]);
   assert.equal(await etcd.deleteAll({ prefix: "b/" }), 3);
 });
 
-test("a namespace hides its prefix and keeps to itself", async () => {
+test("a namespace hides its prefix and cannot affect keys outside it", async () => {
   const app = etcd.namespace("app/");
   await app.put("users", "3");
   await etcd.put("zebra", "outside");
@@ -87,14 +89,14 @@ test("a namespace hides its prefix and keeps to itself", async () => {
   assert.equal(await etcd.get("zebra"), "outside");
 });
 
-test("values as JSON and bytes; what does not fit is refused", async () => {
+test("JSON and byte values round-trip, and invalid values are rejected", async () => {
   const configs = etcd.json<{ retries: number }>();
   await configs.put("config", { retries: 3 });
   assert.equal((await configs.get("config"))?.retries, 3);
   await etcd.bytes().put("raw", new Uint8Array([0xff, 0]));
   assert.deepEqual(await etcd.bytes().get("raw"), new Uint8Array([0xff, 0]));
   await assert.rejects(etcd.get("raw"), ValueError);
-  // One value that is no text does not spoil the range.
+  // A value that is not valid UTF-8 does not fail the whole range.
   assert.deepEqual(
     (await etcd.getAll({})).map(({ key }) => key),
     ["config", "raw"],
@@ -105,7 +107,7 @@ test("values as JSON and bytes; what does not fit is refused", async () => {
   await assert.rejects(configs.put("f", (() => {}) as never), TypeError);
 });
 
-test("atomically(): work over several keys loses nothing and sees one revision", async () => {
+test("atomically() reads several keys at one revision and loses no updates", async () => {
   const accounts = etcd.json<number>();
   await accounts.put("ann", 100);
   await accounts.put("bob", 0);
@@ -137,7 +139,7 @@ test("atomically(): work over several keys loses nothing and sees one revision",
   );
 });
 
-test("create(), replace() and update() lose nothing to other writers", async () => {
+test("create(), replace() and update() lose no updates under concurrent writes", async () => {
   const first = (await etcd.create("k", "1"))!;
   assert.equal(await etcd.create("k", "2"), null);
   assert.notEqual(await etcd.replace("k", "3", { revision: first.revision }), null);
@@ -152,7 +154,7 @@ test("create(), replace() and update() lose nothing to other writers", async () 
   assert.equal(await counts.get("count"), null);
 });
 
-test("transaction() runs one branch, nested ones too, and types its results", async () => {
+test("transaction() runs one branch, supports nesting and returns typed results", async () => {
   const claim = (owner: string) =>
     etcd.transaction({
       if: [{ key: "lock", exists: false }],
@@ -185,7 +187,7 @@ test("transaction() runs one branch, nested ones too, and types its results", as
   );
 });
 
-test("watch() gives each change once, from the past too, with what was before", async () => {
+test("watch() delivers each change once, including past changes and previous values", async () => {
   const { revision } = await etcd.put("w/a", "1");
   await etcd.put("w/a", "2");
   await etcd.transaction({ do: [{ put: "w/b", value: "3" }, { delete: "w/a" }] });
@@ -196,7 +198,7 @@ test("watch() gives each change once, from the past too, with what was before", 
   assert.equal(both!.changes.length, 2);
 });
 
-test("a watch goes on where it was when its member comes back", async () => {
+test("a watch resumes where it left off after its member restarts", async () => {
   const changes = take(etcd.watch("w"), 2);
   await etcd.put("other", "");
   while ((await etcd.count({ prefix: "w" })) === 0) await etcd.put("w", "before");
@@ -209,7 +211,7 @@ test("a watch goes on where it was when its member comes back", async () => {
   );
 });
 
-test("a watch of compacted history says from where on there is some", async () => {
+test("a watch on compacted history fails with the compact revision", async () => {
   const { revision } = await etcd.put("k", "1");
   const last = await etcd.put("k", "2");
   await etcd.maintenance.compact(last.revision);
@@ -220,7 +222,7 @@ test("a watch of compacted history says from where on there is some", async () =
   });
 });
 
-test("a lease keeps its keys, and tells at once when it is lost", async () => {
+test("a lease keeps its keys until it is lost", async () => {
   await using lease = await etcd.lease(30);
   await etcd.put("alive", "yes", { lease });
   assert.equal((await etcd.entry("alive"))?.lease, lease.id);
@@ -231,7 +233,7 @@ test("a lease keeps its keys, and tells at once when it is lost", async () => {
   assert.equal(await etcd.get("alive"), null);
 });
 
-test("calls end with their signal and their time", async () => {
+test("calls fail when their signal is aborted or their timeout expires", async () => {
   await assert.rejects(
     etcd.get("k", { signal: AbortSignal.abort() }),
     (error) => error instanceof ClientError && error.code === "ContextCanceled",
@@ -248,7 +250,7 @@ test("calls end with their signal and their time", async () => {
   await etcd.put("k", "v");
 });
 
-test("users with roles see what they may", async () => {
+test("users can access only what their roles permit", async () => {
   const { auth } = etcd;
   await auth.addUser("root", "secret");
   await auth.addRole("root");
@@ -270,7 +272,7 @@ test("users with roles see what they may", async () => {
   }
 });
 
-test("an http:// endpoint is spoken to plainly beside an https:// one", async () => {
+test("an http:// endpoint uses plaintext when listed with an https:// endpoint", async () => {
   const refusing = createServer((socket) => socket.destroy()).listen(0, "127.0.0.1");
   await once(refusing, "listening");
   const other = `https://127.0.0.1:${(refusing.address() as AddressInfo).port}`;
@@ -280,7 +282,7 @@ test("an http:// endpoint is spoken to plainly beside an https:// one", async ()
   refusing.close();
 });
 
-test("with tls alone an http:// endpoint gets nothing in the clear", async () => {
+test("with the tls option and only http:// endpoints, nothing is sent in plaintext", async () => {
   const listener = createServer().listen(0, "127.0.0.1");
   await once(listener, "listening");
   const url = `http://127.0.0.1:${(listener.address() as AddressInfo).port}`;
@@ -296,7 +298,7 @@ test("with tls alone an http:// endpoint gets nothing in the clear", async () =>
   listener.close();
 });
 
-test("onCall is told of the calls of leases, recipes, members, maintenance and users", async () => {
+test("onCall observes lease, recipe, cluster, maintenance and auth calls", async () => {
   const reported = new Set<string>();
   using observed = new Etcd({
     endpoints: server.endpoints,
@@ -315,7 +317,7 @@ test("onCall is told of the calls of leases, recipes, members, maintenance and u
   assert.deepEqual([...reported], [...expected, "UserDelete failed"]);
 });
 
-test("a snapshot logs in again when the token has ended", async () => {
+test("snapshot() re-authenticates if the token has expired", async () => {
   await using own = await startEtcd({ flags: { "auth-token-ttl": 5 } });
   const { auth } = own.client();
   await auth.addUser("root", "secret");
@@ -329,7 +331,7 @@ test("a snapshot logs in again when the token has ended", async () => {
   assert.ok(bytes > 0);
 });
 
-test("a hook that throws is told of the end of a call once", async () => {
+test("a completion hook that throws is called only once", async () => {
   const ends: unknown[] = [];
   const onCall = () => (end: unknown) => {
     ends.push(end);

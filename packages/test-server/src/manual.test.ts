@@ -1,4 +1,4 @@
-/** The examples of the client library's documents run, and print what they say. */
+/** Runs the examples in the client library's documentation and checks their documented output. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -20,13 +20,13 @@ const manual = ["library.md", "library-reference.md"]
 const modules: Readonly<Record<string, string>> = {
   kvorum: import.meta.resolve("@kvorum/library"),
   "kvorum/testing": import.meta.resolve("./index.js"),
-  // This package knows nothing of the command's, so the built one counts.
+  // This package does not depend on the server command's package, so use the built bundle.
   "kvorum/server": pathToFileURL(join(root, "dist/server.cjs")).href,
 };
 
 let server: TestEtcd;
 let directory: string;
-/** Members call each other by the addresses of the examples, so these must be the test's own. */
+/** Maps the examples' addresses to ports that this test owns, because members connect to them. */
 const addresses = new Map<string, string>();
 const neighbours = createServer((socket) => socket.destroy());
 
@@ -53,7 +53,7 @@ for (const [at, [, code]] of [...manual.matchAll(/```ts\n(.*?)```/gs)].entries()
       .slice(0, manual.indexOf(code!))
       .match(/^## .*$/gm)
       ?.at(-1) ?? "first";
-  test(`the example of "${heading.replace("## ", "")}" (${at + 1}) prints what it says`, async () => {
+  test(`the example in "${heading.replace("## ", "")}" (${at + 1}) prints its documented output`, async () => {
     await server.reset();
     const lines = code!.split("\n");
     const expected = lines.flatMap((line) => {

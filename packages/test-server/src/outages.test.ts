@@ -1,4 +1,4 @@
-/** What other clients of Node get wrong when a server goes away for a while. */
+/** Tests server outage scenarios that other Node.js clients handle incorrectly. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { Election, Etcd, type Leadership, LeaseLostError } from "@kvorum/library";
 import { startEtcd } from "./index.ts";
 
-test("after an outage there is one leader, who knows it, and the other one does not", async () => {
+test("after an outage, exactly one candidate considers itself the leader", async () => {
   await using server = await startEtcd();
   const campaign = (name: string, ttlSeconds: number): Promise<Leadership> =>
     new Election(server.client(), "leader").campaign(name, { ttlSeconds });
@@ -21,8 +21,8 @@ test("after an outage there is one leader, who knows it, and the other one does 
   const etcd = server.client();
   assert.equal((await new Election(etcd, "leader").leader())?.value, "ann");
   assert.ok(first.isHeld && !hasChanged);
-  // Longer than ann's lease, but not bob's: her leadership ends, and is not taken up again behind
-  // the program's back.
+  // Advance past the TTL of ann's lease, but not bob's. Her leadership is lost, and must not be
+  // silently reacquired.
   await server.advance(60_000);
   const next = await second;
   await assert.rejects(first.proclaim("ann again"));
@@ -30,7 +30,7 @@ test("after an outage there is one leader, who knows it, and the other one does 
   assert.ok(next.isHeld);
 });
 
-test("a lease that a silent server cannot renew is lost in time, on an open connection", async () => {
+test("a lease is reported lost in time if the server is unresponsive but the connection stays open", async () => {
   await using server = await startEtcd();
   const lease = await server.client().lease(2);
   server.members[0]!.pause();
@@ -39,7 +39,7 @@ test("a lease that a silent server cannot renew is lost in time, on an open conn
   server.members[0]!.resume();
 });
 
-test("a client logs in again when a restarted server has forgotten its token", async () => {
+test("a client re-authenticates after a server restart invalidates its token", async () => {
   await using server = await startEtcd();
   const admin = server.client();
   await admin.auth.addUser("root", "secret");

@@ -1,6 +1,7 @@
 /**
- * What programs can import is a promise. A change to it fails here until somebody has looked at it:
- * KVORUM_REWRITE=1 writes today's declarations to docs/public-api.txt, to be read as a difference.
+ * Guards the public API: any change to the exported declarations fails this test until it is
+ * reviewed. Run with KVORUM_REWRITE=1 to write the current declarations to docs/public-api.txt,
+ * then review the diff.
  */
 
 import assert from "node:assert/strict";
@@ -13,7 +14,7 @@ const root = fileURLToPath(new URL("../../..", import.meta.url));
 const recorded = join(root, "docs/public-api.txt");
 const types = join(root, "dist/types");
 
-/** Files of declarations that hold a name which a program can write down. */
+/** Returns the declaration files that contain publicly visible names. */
 function publicFiles(): string[] {
   const library = readdirSync(join(types, "library"), { encoding: "utf8", recursive: true })
     .filter((file) => file.endsWith(".d.ts") && file !== "limits.d.ts")
@@ -23,7 +24,7 @@ function publicFiles(): string[] {
   return [...library.sort(), ...[...others, ...testing].map((file) => `${file}.d.ts`)];
 }
 
-/** Without what is no promise: comments, imports, private and internal parts. */
+/** Returns a file's declarations without comments, imports, and private or internal parts. */
 function promises(file: string): string {
   return readFileSync(join(types, file), "utf8")
     .replace(/^ *\/\*\*[\s\S]*?\*\/\n/gm, "")
@@ -32,10 +33,14 @@ function promises(file: string): string {
     .trim();
 }
 
-test("the public declarations are those that were reviewed", () => {
+test("the public declarations match the reviewed snapshot", () => {
   const today = publicFiles()
     .map((file) => `==== ${file}\n${promises(file)}\n`)
     .join("\n");
   if (process.env["KVORUM_REWRITE"] === "1") writeFileSync(recorded, today);
-  assert.equal(today, readFileSync(recorded, "utf8"), "see the head of public-api.test.ts");
+  assert.equal(
+    today,
+    readFileSync(recorded, "utf8"),
+    "see the comment at the top of public-api.test.ts",
+  );
 });

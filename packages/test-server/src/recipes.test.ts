@@ -1,4 +1,4 @@
-/** The library's recipes on real members, while these stop, pause and lose each other. */
+/** Tests the library's recipes against real members that are stopped, paused and partitioned. */
 
 import assert from "node:assert/strict";
 import { after, before, beforeEach, test } from "node:test";
@@ -32,12 +32,15 @@ before(async () => {
 beforeEach(() => server.reset());
 after(() => server.stop());
 
-/** Runs as soon as `condition` holds; an event-driven wait, bounded by the test's own limit. */
+/**
+ * Polls `condition` once per event-loop iteration until it holds. Only the test's timeout bounds
+ * the wait.
+ */
 async function until(condition: () => boolean | Promise<boolean>): Promise<void> {
   while (!(await condition())) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test("Mutex: one at a time, in order, with growing tokens", async () => {
+test("Mutex: holders run one at a time, in order, with increasing tokens", async () => {
   const mutex = new Mutex(etcd, "reports");
   const order: number[] = [];
   let holders = 0;
@@ -61,7 +64,7 @@ test("Mutex: one at a time, in order, with growing tokens", async () => {
   assert.equal(held.isHeld, false);
 });
 
-test("Mutex: a dead holder's lock goes on, and its transactions are refused", async () => {
+test("Mutex: a dead holder's lock passes on, and its fenced transactions fail", async () => {
   const mutex = new Mutex(etcd, "m");
   const dead = await mutex.acquire({ ttlSeconds: 10 });
   await server.advance(30_000);
@@ -73,7 +76,7 @@ test("Mutex: a dead holder's lock goes on, and its transactions are refused", as
   await lock.release();
 });
 
-test("Mutex: who gives up leaves the line", async () => {
+test("Mutex: an aborted waiter leaves the queue", async () => {
   const mutex = new Mutex(etcd, "m");
   const held = await mutex.acquire();
   const giveUp = new AbortController();
@@ -85,7 +88,7 @@ test("Mutex: who gives up leaves the line", async () => {
   await held.release();
 });
 
-test("ReadWriteLock: readers together, a writer alone, nobody overtakes", async () => {
+test("ReadWriteLock: readers share, writers are exclusive, and waiters are served in order", async () => {
   const lock = new ReadWriteLock(etcd, "rw");
   const readers = await Promise.all([lock.read(), lock.read()]);
   const log: string[] = [];
@@ -103,7 +106,7 @@ test("ReadWriteLock: readers together, a writer alone, nobody overtakes", async 
   assert.deepEqual(log, ["write", "read"]);
 });
 
-test("Semaphore: never more than its permits", async () => {
+test("Semaphore: concurrent holders never exceed the permit count", async () => {
   const semaphore = new Semaphore(etcd, "slots", { permits: 2 });
   let running = 0;
   let most = 0;
@@ -119,7 +122,7 @@ test("Semaphore: never more than its permits", async () => {
   assert.equal(most, 2);
 });
 
-test("Election: one leader, seen by observers; the next one follows", async () => {
+test("Election: observers see one leader at a time, and the next candidate takes over", async () => {
   const election = new Election(etcd, "boss");
   assert.equal(await election.leader(), null);
   const seen: string[] = [];
@@ -142,7 +145,7 @@ test("Election: one leader, seen by observers; the next one follows", async () =
   await observing;
 });
 
-test("ServiceRegistry: instances come, go, and come back after a lost lease", async () => {
+test("ServiceRegistry: instances register, deregister, and re-register after a lost lease", async () => {
   const registry = new ServiceRegistry(etcd);
   const one = await registry.register("api", { address: "10.0.0.1:80" });
   await using two = await registry.register("api", { address: "10.0.0.2:80" }, { ttlSeconds: 2 });
@@ -157,7 +160,7 @@ test("ServiceRegistry: instances come, go, and come back after a lost lease", as
   assert.equal(two.key.startsWith("api/"), true);
 });
 
-test("LiveMap: no gap, also where a compaction took the history away", async () => {
+test("LiveMap: misses no changes, even if the history was compacted", async () => {
   await etcd.put("f/a", "1");
   await using flags = await LiveMap.open(etcd, { prefix: "f/" });
   assert.equal(flags.get("f/a")?.value, "1");
@@ -175,7 +178,7 @@ test("LiveMap: no gap, also where a compaction took the history away", async () 
   assert.deepEqual([...flags].map(({ key }) => key).sort(), ["f/b", "f/c"]);
 });
 
-test("LiveValue: the value now, and every new one", async () => {
+test("LiveValue: provides the current value and every update", async () => {
   const limits = await LiveValue.open(etcd.json<number>(), "limit");
   assert.equal(limits.current, null);
   const changes = limits.changes();
@@ -186,7 +189,7 @@ test("LiveValue: the value now, and every new one", async () => {
   limits.close();
 });
 
-test("Queue: each item is finished once, by priority and age; those of the dead come back", async () => {
+test("Queue: items finish once, by priority and age, and a dead consumer's items are redelivered", async () => {
   const queue = new Queue(etcd, "jobs");
   await queue.push("late", { priority: 9 });
   for (const job of ["a", "b", "c"]) await queue.push(job);
@@ -206,7 +209,7 @@ test("Queue: each item is finished once, by priority and age; those of the dead 
   assert.equal(await queue.size(), 0);
 });
 
-test("Barrier, Rendezvous and Notice let everybody go on together", async () => {
+test("Barrier, Rendezvous and Notice release all waiters together", async () => {
   const barrier = new Barrier(etcd, "gate");
   const held = await barrier.hold();
   let passed = 0;
@@ -248,7 +251,7 @@ test("Counter and Topic", async () => {
   assert.deepEqual(received, ["one", "two"]);
 });
 
-test("Schedule: of many processes one takes each due time", async () => {
+test("Schedule: exactly one of several processes runs each occurrence", async () => {
   const stop = new AbortController();
   const runs: number[] = [];
   const processes = [1, 2, 3].map(() =>

@@ -18,7 +18,7 @@ export interface TestEtcdOptions {
   readonly members?: number;
   /** The client port of the first member; the others use the following ports. Default: free ports. */
   readonly port?: number;
-  /** Flags of `etcd` without their dashes, for all members: `{ "max-txn-ops": 1000 }`. */
+  /** `etcd` flags for all members, without the leading dashes: `{ "max-txn-ops": 1000 }`. */
   readonly flags?: Readonly<Record<string, string | number | boolean>>;
   /** Receives each line of the members' logs. */
   readonly log?: (line: string) => void;

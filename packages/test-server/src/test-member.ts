@@ -24,7 +24,7 @@ export interface TestMemberOptions {
   readonly relay: ClientRelay;
   readonly time: ElasticTime;
   readonly links: Links;
-  /** Flags of `etcd` without their dashes. */
+  /** `etcd` flags, without the leading dashes. */
   readonly flags: Readonly<Record<string, string | number | boolean>>;
   /** Receives each log line; null to discard the log. */
   readonly log: ((line: string) => void) | null;
@@ -60,7 +60,7 @@ export class TestMember {
     return this.#server !== null;
   }
 
-  /** Starts the member with the data that it had, and resolves when it serves clients. */
+  /** Starts the member with its existing data, and resolves when it serves clients. */
   async start(): Promise<void> {
     if (this.#server !== null) return;
     const { relay, links, name } = this.#options;
@@ -88,7 +88,7 @@ export class TestMember {
   /** @internal Deletes all v2 keys, including hidden ones, which the HTTP API does not list. */
   async clearV2Keys(): Promise<void> {
     const member = this.#server?.member;
-    // A paused member cannot commit, and a running one does the same work.
+    // A paused member cannot commit. Any running member deletes the same keys.
     if (member === undefined || this.#isPaused) return;
     for (const name of member.store.keyspace.namesIn("/1")) {
       const request = { method: "DELETE", path: `/1/${name}`, isRecursive: true } as const;

@@ -1,4 +1,4 @@
-/** The harness of tests and measurements; only tests, `sim` and `bench` import it. */
+/** The test and benchmark harness. Only tests, `sim` and `bench` import it. */
 export { type Agreement, Cluster, type ClusterOptions, withCluster } from "./cluster/cluster.ts";
 export { ClusterMember, type MemberPlace } from "./cluster/cluster-member.ts";
 export {

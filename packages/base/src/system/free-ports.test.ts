@@ -3,7 +3,7 @@ import { createServer } from "node:net";
 import { test } from "node:test";
 import { freePorts } from "./free-ports.ts";
 
-test("freePorts() gives different ports, all of which can be listened on", async () => {
+test("freePorts() returns distinct ports that can all be bound", async () => {
   const ports = await freePorts(50);
   assert.equal(new Set(ports).size, 50);
   for (const port of ports) {

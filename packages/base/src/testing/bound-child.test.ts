@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, readFileSync } from "node:fs";
 import { test } from "node:test";
 
-test("boundToThisProcess() has the system kill the program with the one that started it", {
+test("boundToThisProcess() makes the kernel kill the child when its parent dies", {
   skip: existsSync("/usr/bin/setpriv") ? false : "no setpriv on this system",
 }, async () => {
   const script = `
@@ -18,7 +18,7 @@ test("boundToThisProcess() has the system kill the program with the one that sta
   const [line] = (await once(parent.stdout, "data")) as [Buffer];
   const isRunning = (): boolean => {
     const status = `/proc/${Number(line.toString())}/stat`;
-    // Ended processes stay as zombies where nobody asks for them.
+    // An exited process remains a zombie if nothing reaps it.
     return existsSync(status) && !/\) [ZX] /.test(readFileSync(status, "latin1"));
   };
   assert.ok(isRunning());

@@ -1,13 +1,13 @@
-/** Programs that tests start, and that must not outlive them. */
+/** Ensures that child processes do not outlive the test that spawned them. */
 
 import { existsSync } from "node:fs";
 
 const SETPRIV = "/usr/bin/setpriv";
 
 /**
- * The command with which to start a program that the system kills when this process ends, however it
- * does: the runner of a test file that hangs ends it with a signal, and then no exit handler runs.
- * Where the system has no such thing, the program as it is.
+ * Wraps `argv` so that the kernel kills the child when this process exits for any reason. An exit
+ * handler is not enough, because the test runner kills a hung test file with a signal. Returns the
+ * command unchanged if `setpriv` is not available.
  */
 export function boundToThisProcess(argv: readonly string[]): readonly [string, ...string[]] {
   const [program, ...args] = argv;

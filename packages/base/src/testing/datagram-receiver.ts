@@ -1,6 +1,6 @@
 /**
- * Receives datagrams on a Unix socket, with the process that the kernel names as their sender, as a
- * service manager does. Python does it, since Node cannot.
+ * Receives datagrams on a Unix socket along with the sender's PID as reported by the kernel, like a
+ * service manager. Uses Python because Node.js has no API for this.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -36,7 +36,7 @@ export class DatagramReceiver {
     this.#lines = this.#reader[Symbol.asyncIterator]();
   }
 
-  /** Resolves when the socket at `path` is there; `@` begins an abstract name. */
+  /** Resolves once the socket at `path` is bound. A leading `@` denotes an abstract socket. */
   static async listen(path: string): Promise<DatagramReceiver> {
     const child = spawn("python3", ["-c", SCRIPT, path], { stdio: ["ignore", "pipe", "inherit"] });
     const receiver = new DatagramReceiver(child);
@@ -44,7 +44,7 @@ export class DatagramReceiver {
     return receiver;
   }
 
-  /** The next datagram, in the order in which they came. */
+  /** Returns the next datagram in arrival order. */
   async next(): Promise<ReceivedDatagram> {
     return JSON.parse(await this.#line()) as ReceivedDatagram;
   }

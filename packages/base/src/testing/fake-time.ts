@@ -1,4 +1,4 @@
-/** Clock and timers that move only when a test says so. */
+/** A fake clock and timers that the test advances manually. */
 
 import type { Clock, TimerHandle, Timers } from "../ports.ts";
 
@@ -14,7 +14,10 @@ export class FakeTime implements Clock, Timers {
   readonly #waiting = new Set<Waiting>();
   readonly #isSoonReal: boolean;
 
-  /** @param options - isSoonReal: `soon` is the machine's, for what also waits for real sockets. */
+  /**
+   * @param options - isSoonReal: `soon` uses setImmediate(), for code that also waits on real
+   *   sockets.
+   */
   constructor(options: { readonly isSoonReal?: boolean } = {}) {
     this.#isSoonReal = options.isSoonReal ?? false;
   }
@@ -39,19 +42,19 @@ export class FakeTime implements Clock, Timers {
     return { cancel: () => clearImmediate(immediate) };
   }
 
-  /** Timers that have not gone off. */
+  /** Number of pending timers. */
   get waitingCount(): number {
     return this.#waiting.size;
   }
 
-  /** Lets time pass; what is due goes off in order, those of one moment in the order of asking. */
+  /** Advances the clock and fires due timers in deadline order, breaking ties by creation order. */
   advance(durationMs: number): void {
     const endMs = this.#nowMs + durationMs;
     while (this.#runNext(endMs));
     this.#nowMs = endMs;
   }
 
-  /** The same, but promises settle before and after each timer. */
+  /** Like advance(), but lets promises settle before and after each timer. */
   async advanceSettled(durationMs: number): Promise<void> {
     const endMs = this.#nowMs + durationMs;
     do await settled();

@@ -1,4 +1,4 @@
-/** What tests of every package need. Not for production. */
+/** Test helpers shared by all packages. Not for production use. */
 export { boundToThisProcess } from "./bound-child.ts";
 export { DatagramReceiver, type ReceivedDatagram } from "./datagram-receiver.ts";
 export { FakeTime, settled } from "./fake-time.ts";

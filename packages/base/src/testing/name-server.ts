@@ -1,11 +1,11 @@
-/** A name server for tests, over UDP, that answers as it is told: late, never, or wrongly. */
+/** A scriptable UDP DNS server for tests. It can respond late, incorrectly, or not at all. */
 
 import { createSocket, type RemoteInfo, type Socket } from "node:dgram";
 import { isIP } from "node:net";
 
 /**
- * What to say of a name: its addresses, that there is no such name (an empty list), or nothing
- * (null). Asked once for each family of addresses. For an SRV query, the entries are `host:port`.
+ * Decides the response for a name: its addresses, an empty list for NXDOMAIN, or null for no
+ * response. Called once per address family. For an SRV query, the entries are `host:port`.
  */
 export type NameScript = (
   name: string,
@@ -20,7 +20,7 @@ const NO_SUCH_NAME = 3;
 export class NameServer {
   /** May be changed at any time. */
   script: NameScript;
-  /** The names that were asked for, in their order; twice where both families were. */
+  /** The queried names, in order. A name appears twice if both address families were queried. */
   readonly questions: string[] = [];
   readonly #socket: Socket;
   #isClosed = false;
@@ -43,7 +43,7 @@ export class NameServer {
     return new NameServer(socket, script);
   }
 
-  /** Host and port, as resolvers take it. */
+  /** The server's `host:port`, in the format that resolvers accept. */
   get address(): string {
     const { address, port } = this.#socket.address();
     return `${address}:${port}`;
@@ -83,7 +83,7 @@ export class NameServer {
 function addressRecord(address: string, type: number): Buffer {
   const data = recordData(address, type);
   const record = Buffer.alloc(12);
-  // The name is that of the question.
+  // A compression pointer to the name in the question.
   record.writeUInt16BE(0xc000 | HEADER_BYTES, 0);
   record.writeUInt16BE(type, 2);
   record.writeUInt16BE(1, 4);

@@ -1,4 +1,4 @@
-/** The machine's clock and timers, for tests with real sockets. */
+/** The system clock and timers, for tests with real sockets. */
 
 import type { Clock, Timers } from "../ports.ts";
 

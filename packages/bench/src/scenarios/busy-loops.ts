@@ -1,12 +1,12 @@
-/** Neighbours that take all the CPU they can get, as on a machine that does other work too. */
+/** CPU-bound processes that simulate a host busy with other work. */
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 
-/** What makes a machine busy. */
+/** Number of busy loops used to simulate a busy host. */
 export const BUSY_LOOPS = 8;
 
-/** No loop outlives its user for long, even if that is killed. */
+/** Maximum lifetime of a loop, so that it cannot run for long if its parent is killed. */
 const LIMIT_MS = 600_000;
 const LOOP = `const end = Date.now() + ${LIMIT_MS}, parent = process.ppid;
 for (let i = 1; ; i++) if (i % 1e7 === 0 && (Date.now() > end || process.ppid !== parent)) break;`;

@@ -1,4 +1,7 @@
-/** The thread of bystanders.ts: begins with a port, says when it is at work, and ends with figures. */
+/**
+ * Worker thread for bystanders.ts. It receives a port, posts a message once it is running, and
+ * posts its figures when stopped.
+ */
 
 import { once } from "node:events";
 import { get, type IncomingMessage } from "node:http";
@@ -12,10 +15,13 @@ import { type Figure, latencyFigures } from "./scenario.ts";
 
 const PAUSE_MS = 20;
 const TICK_MS = 10;
-/** Only a hang takes so long. */
+/** A timeout long enough that only a hang reaches it. */
 const LIMIT_MS = 60_000;
 
-/** From a put until another connection has its event, again and again until `over`. */
+/**
+ * Repeatedly measures the time from a put to its event on another connection, until `over` is
+ * aborted.
+ */
 async function watchMeanwhile(port: number, over: AbortSignal): Promise<Figure[]> {
   const key = Buffer.from("watched");
   const writer = await RawClient.connect({ port });
@@ -55,13 +61,13 @@ async function watchMeanwhile(port: number, over: AbortSignal): Promise<Figure[]
   });
 }
 
-/** Asks for `/livez`, on a new connection each time as a kubelet does. */
+/** Requests `/livez` on a new connection each time, like a kubelet. */
 async function probe(port: number): Promise<void> {
   const signal = AbortSignal.timeout(LIMIT_MS);
   const request = get({ host: "127.0.0.1", port, path: "/livez", agent: false, signal });
   const [response] = (await once(request, "response")) as [IncomingMessage];
   await once(response.resume(), "end");
-  // Old releases of etcd do not have the path; that they say so shows life as well.
+  // Old etcd releases lack this endpoint, but a 404 also proves liveness.
   if (response.statusCode !== 200 && response.statusCode !== 404) {
     throw new LoadError(`/livez answers ${response.statusCode}`);
   }
@@ -91,7 +97,7 @@ async function ownPauses(_port: number, over: AbortSignal): Promise<Figure[]> {
 
 const end = new AbortController();
 parentPort!.once("message", () => end.abort());
-// The first one loads this thread's HTTP client.
+// The first probe loads this thread's HTTP client.
 await probe(workerData as number);
 const working = [watchMeanwhile, probeMeanwhile, ownPauses].map((work) =>
   work(workerData as number, end.signal),

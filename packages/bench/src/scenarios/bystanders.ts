@@ -1,13 +1,13 @@
 /**
- * Clients that want little of a member while others want much: a watcher and a liveness probe. They have
- * a thread of their own, so that they do not wait for the other clients of this process.
+ * Light clients that run alongside a heavy load: a watcher and a liveness probe. They run on a
+ * dedicated thread so that the other clients in this process do not delay them.
  */
 
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import type { Figure } from "./scenario.ts";
 
-/** Resolves when they are at work; what they have noticed comes after `over`. */
+/** Resolves once the bystander clients are running. `figures` resolves after `over` is aborted. */
 export async function startBystanders(
   port: number,
   over: AbortSignal,

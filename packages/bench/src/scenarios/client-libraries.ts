@@ -1,4 +1,7 @@
-/** Node's client libraries against the same member: what a program gains by changing to another. */
+/**
+ * Compares Node.js client libraries against the same member, to show what an application gains by
+ * switching.
+ */
 
 import { execFile } from "node:child_process";
 import { fileURLToPath } from "node:url";

@@ -1,4 +1,7 @@
-/** Runs scenarios against several servers in turn; rounds alternate the order of the servers. */
+/**
+ * Runs scenarios against several servers, one at a time. The server order alternates between
+ * rounds.
+ */
 
 import type { ServerCommand } from "@kvorum/testkit";
 import { canRun, type Figure, type Scenario, ScenarioSite, type SiteOptions } from "./scenario.ts";

@@ -7,10 +7,10 @@ import { type ClientHttp2Session, connect, constants, type IncomingHttpHeaders }
 import { etcdserverpb } from "@kvorum/proto";
 import { LoadError } from "../load-run.ts";
 
-/** What the windows of Go's gRPC client grow to. */
+/** The size to which the flow-control windows of Go's gRPC client grow. */
 const WINDOW_BYTES = 16 << 20;
 const MESSAGE_PREFIX_BYTES = 5;
-/** Without a byte: only a hang takes so long. */
+/** An idle timeout long enough that only a hang reaches it. */
 const SILENCE_LIMIT_MS = 600_000;
 
 export interface PrefixRead {
@@ -46,7 +46,10 @@ export class CountingClient {
     return this.call("KV/Range", request, leastBytes);
   }
 
-  /** The same for any method. A watch, which has no end, is left after `leastBytes`. */
+  /**
+   * Calls any method and resolves with the response size. A watch never finishes, so it is
+   * cancelled after `leastBytes`.
+   */
   call(method: string, request: Uint8Array, leastBytes = 0): Promise<number> {
     const isEndless = method === "Watch/Watch";
     const head = Buffer.alloc(MESSAGE_PREFIX_BYTES);

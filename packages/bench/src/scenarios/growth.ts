@@ -1,6 +1,6 @@
 /**
- * Whether time and memory grow faster than the data: a million keys of 100 bytes are written and listed
- * whole, first alone in the store and then as the last million of ten.
+ * Checks whether time and memory grow faster than the data. Writes and lists a million keys with
+ * 100-byte values, first in an empty store and then as the last million of ten million.
  */
 
 import { runLoadProcess } from "../load-process.ts";

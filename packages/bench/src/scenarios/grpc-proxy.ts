@@ -50,7 +50,7 @@ async function startProxy(
   return { port: port!, pid: child.pid! };
 }
 
-/** The same member for both proxies. */
+/** Starts the backend member, which is the same for both proxies. */
 async function startMember(site: ScenarioSite): Promise<MemberProcess> {
   const { command, directory } = site.options;
   const member = await MemberProcess.start({
@@ -141,7 +141,7 @@ export const grpcProxyScenario: Scenario = {
       member.clientPort,
       "--experimental-leasing-prefix=owners/",
     );
-    // As many as all of them are owned after the warm-up.
+    // Few enough keys that the proxy owns all of them after the warm-up.
     const ownedPlan = { ...planFor("range"), port: owner.port, keysCount: 500 };
     return [...plain, ...figures("ranges of owned keys", await measure(owner, ownedPlan))];
   },

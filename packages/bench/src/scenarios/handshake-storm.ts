@@ -1,7 +1,8 @@
 /**
- * Many clients that open a TLS connection at the same moment, as after a restart of a proxy or of a
- * hundred nodes; a process of its own, since the client's half of a handshake costs as much.
- * Arguments: port, connections. It prints the number of handshakes done, and ends by itself.
+ * Opens many TLS connections simultaneously, as happens after a proxy or a hundred nodes restart.
+ * Runs in a separate process because the client side of a handshake costs as much as the server
+ * side. Takes the port and the connection count as arguments, prints the elapsed milliseconds, and
+ * exits.
  */
 
 import { execFile } from "node:child_process";
@@ -12,7 +13,7 @@ import { LoadError } from "../load-run.ts";
 
 const ownPath = fileURLToPath(import.meta.url);
 
-/** Resolves with the time until the last of them was connected, in milliseconds. */
+/** Resolves with the time until all handshakes have completed, in milliseconds. */
 export function handshakeStorm(port: number, connections: number): Promise<number> {
   return new Promise((resolve, reject) => {
     const args = [ownPath, String(port), String(connections)];

@@ -1,6 +1,6 @@
 /**
- * Three new members behind a real kube-apiserver, to which four writers send ConfigMaps: how many are
- * created in the first seconds, and after them.
+ * Runs a real kube-apiserver on a new three-member cluster while four writers create ConfigMaps.
+ * Measures the creation rate in the first seconds and afterwards.
  */
 
 import { spawn } from "node:child_process";
@@ -20,12 +20,15 @@ const PROGRAM = "kube-apiserver";
 const HOST = "127.0.0.1";
 const WRITERS = 4;
 const VALUE = "v".repeat(1000);
-/** Of the measured time, for what comes after the first seconds. */
+/** Length of the second phase, as a multiple of `durationMs`. */
 const THEN_TIMES = 4;
 const START_LIMIT_MS = 120_000;
 const KEPT_LOG_CHARACTERS = 4000;
 
-/** Resolves when it has succeeded. @throws LoadError, or what the connection fails with */
+/**
+ * Sends an API request and resolves on success.
+ * @throws LoadError, or the connection error
+ */
 type Ask = (method: "GET" | "POST", path: string, body?: object) => Promise<void>;
 
 export const kubeApiserverScenario: Scenario = {
@@ -56,7 +59,7 @@ export const kubeApiserverScenario: Scenario = {
   },
 };
 
-/** Resolves when objects can be created. */
+/** Starts kube-apiserver and resolves once objects can be created. */
 async function startApiserver(site: ScenarioSite, etcdUrls: readonly string[]): Promise<Ask> {
   const directory = TemporaryDirectory.create({ name: "apiserver" });
   const [port] = await freePorts(1);
@@ -79,7 +82,7 @@ async function startApiserver(site: ScenarioSite, etcdUrls: readonly string[]): 
   });
   for (const untilMs = performance.now() + START_LIMIT_MS; ; await sleep(100)) {
     try {
-      // It makes this for itself.
+      // kube-apiserver generates this certificate.
       agent.options.ca = readFileSync(join(directory.path, "apiserver.crt"));
       const ask = asker({ agent, port: port!, token });
       await ask("GET", "/readyz");
@@ -92,7 +95,7 @@ async function startApiserver(site: ScenarioSite, etcdUrls: readonly string[]): 
   }
 }
 
-/** Returns the flags that name them. */
+/** Writes the credential files and returns the flags that refer to them. */
 function writeCredentials(directory: string, token: string): string[] {
   const [tokens, key] = [join(directory, "tokens.csv"), join(directory, "accounts.key")];
   writeFileSync(tokens, `${token},bench,1,system:masters\n`);
@@ -112,7 +115,7 @@ function listenFlags(port: number): string[] {
     `--bind-address=${HOST}`,
     `--secure-port=${port}`,
     `--advertise-address=${HOST}`,
-    // The others refuse a loopback address.
+    // The other reconcilers reject a loopback address.
     "--endpoint-reconciler-type=none",
     "--service-cluster-ip-range=127.9.0.0/24",
   ];

@@ -1,11 +1,11 @@
 /**
- * What a Kubernetes control plane asks of its cluster, at a fixed rate: reads of one object, updates
- * on condition of a mod_revision, lists by page and whole, leases, 2,000 watches and a compaction in
- * between. A request is late from the moment at which it was due, also where its predecessor is the
- * reason. The client runs in this process, on one connection for each kind.
+ * Simulates the workload of a Kubernetes control plane at a fixed rate: single-object reads,
+ * updates conditional on mod_revision, paginated and full lists, leases, 2,000 watches and periodic
+ * compaction. Latency is measured from the time a request was scheduled, even if the previous
+ * request delayed it. The client runs in this process, with one connection per request kind.
  *
- * A control plane runs for months, so the members have served the mix for a while when the figures
- * are taken; those of the first seconds stand apart.
+ * A control plane runs for months, so the main figures are taken after a warm-up. The first seconds
+ * are reported separately.
  */
 
 import { etcdserverpb } from "@kvorum/proto";
@@ -22,9 +22,12 @@ const PAGE_KEYS = 500;
 const WATCH_STREAMS = 20;
 const STEP_MS = 5;
 const LEASE_TTL_S = 60;
-/** Between the first seconds and what counts as running. */
+/** Warm-up between the first seconds and the steady-state measurement. */
 const WARM_UP_MS = 20_000;
-/** Whole lists come once a second: more than a few are wanted. */
+/**
+ * Steady-state duration multiplier. Full lists run once per second, and more than a few samples are
+ * needed.
+ */
 const RUNNING_TIMES = 5;
 
 interface Kind {
@@ -170,7 +173,8 @@ function kindsOf(keysCount: number): readonly Kind[] {
     {
       name: "compaction",
       path: "/etcdserverpb.KV/Compact",
-      // Once a minute in real life; here often enough to meet the others.
+      // Once a minute in production. More frequent here so that it overlaps with the other
+      // requests.
       perSecond: 0.5,
       next: () => ({
         body: etcdserverpb.encodeCompactionRequest({ revision: Math.max(1, newestRevision - 50) }),
@@ -199,7 +203,7 @@ async function runKind(
         message: (bytes, start, end) => done?.(bytes.slice(start, end)),
         ended: (status, message) => {
           ended++;
-          // Two compactions may ask for the same revision.
+          // Two compactions may target the same revision.
           if (status !== 0 && kind.name !== "compaction") failures.push(`${kind.name}: ${message}`);
           histogram.record((performance.now() - dueMs) * 1000);
         },
@@ -212,7 +216,7 @@ async function runKind(
   return histogram;
 }
 
-/** Each watcher sees one object, as a kubelet's do; resolves when all are there. */
+/** Opens watchers on one object each, as a kubelet does. Resolves once all are created. */
 async function openWatches(
   connect: () => Promise<RawConnection>,
   options: { readonly watchers: number; readonly keysCount: number; readonly failures: string[] },

@@ -23,12 +23,12 @@ const SMALL_KEYS = { keyPrefix: "small/", keysCount: 1000, valueBytes: 100 };
 const MB = 1_000_000;
 /** Duration of the small gets that run concurrently with key lists. */
 const LIST_MS = 8000;
-/** Of the measured time, for a leader: `--seconds 120` makes ten minutes. */
+/** Duration multiplier for the leader scenarios: `--seconds 120` runs for ten minutes. */
 const LEADER_TIMES = 5;
 const LEADER_WRITERS = 10;
 const STATUS_LIMIT_MS = 60_000;
 
-/** What lies under the prefix, and what is read of it. */
+/** Describes the data under the prefix and how it is read. */
 interface Content {
   readonly keysCount: number;
   readonly valueBytes: number;
@@ -47,7 +47,7 @@ function values(megabytes: number): Content {
   return { keysCount: (megabytes * MB) / valueBytes, valueBytes, keysOnly: false };
 }
 
-/** Returns the read of all that it has put under the prefix. */
+/** Fills the store and returns a read request for everything under the prefix. */
 async function fill(site: ScenarioSite, port: number, content: Content): Promise<PrefixRead> {
   const { isQuick, seed } = site.options;
   const { valueBytes, keysOnly } = content;
@@ -73,7 +73,7 @@ async function filledMember(
 ): Promise<{ member: MemberProcess; read: PrefixRead }> {
   const member = await site.startMember();
   const read = await fill(site, member.clientPort, content);
-  // Reads come from a store as a restart finds it, not from what was just written.
+  // Restart so that reads hit a reopened store rather than freshly written data.
   await member.restart();
   return { member, read };
 }
@@ -201,7 +201,7 @@ const listScenario: Scenario = {
     }).finally(() => {
       isOver = true;
     });
-    // The gets are warm by then, so that the first list counts for them as well.
+    // Wait for the gets to finish warming up, so that their measurement includes the first list.
     await sleep(2 * warmUpMsOf(site));
     const startedMs = performance.now();
     let lists = 0;

@@ -23,7 +23,7 @@ const LEASED = "leased/";
 /** Gets continue after the response, to cover the commit and garbage collection that follow it. */
 const AFTERMATH_MS = 700;
 const GET = { key: Buffer.from("small") };
-/** Only a hang takes so long. */
+/** A timeout long enough that only a hang reaches it. */
 const PATIENT = { timeoutMs: 600_000 };
 
 type Work = readonly [name: string, run: () => Promise<unknown>];
@@ -112,7 +112,10 @@ async function fill(
   await Promise.all(Array.from({ length: WRITERS }, write));
 }
 
-/** Of one get after the other, until the work is over. Rejects when the work does. */
+/**
+ * Sends gets sequentially until `work` settles, and returns the highest latency. Rejects if `work`
+ * rejects.
+ */
 async function longestGetMs(client: RawClient, work: Promise<unknown>): Promise<number> {
   const end = new AbortController();
   let longestMs = 0;

@@ -12,7 +12,7 @@ import { runLoad } from "../load-run.ts";
 /** A gRPC message with an empty response header. */
 const ANSWER = Buffer.from([0, 0, 0, 0, 2, 0x0a, 0]);
 
-/** The plan's port does not matter. */
+/** Warms up the client by running `plan` against the stub server. The plan's port is ignored. */
 export async function rehearse(plan: UnaryPlan): Promise<void> {
   const server = createServer();
   server.on("stream", (stream) => {

@@ -20,7 +20,7 @@ export interface Figure {
   readonly name: string;
   readonly value: number;
   readonly unit: FigureUnit;
-  /** Which way is better; ratios are turned accordingly. */
+  /** Whether higher or lower values are better. Determines the direction of the ratio. */
   readonly better: "more" | "less";
 }
 
@@ -35,11 +35,16 @@ export function latencyFigures(
 }
 
 export interface Scenario {
-  /** Chosen by `--case`; names of the same kind start alike. */
+  /** The name that `--case` matches. Related scenarios share a prefix. */
   readonly name: string;
-  /** It takes minutes, and its figures vary little: one round, however many the others have. */
+  /**
+   * Run a single round regardless of `--rounds`. For scenarios that take minutes and vary little.
+   */
   readonly runsOnce?: boolean;
-  /** A program that few machines have: without it on PATH the scenario is left out. */
+  /**
+   * An optional executable that the scenario requires. The scenario is skipped if it is not on
+   * PATH.
+   */
   readonly needs?: string;
   /** @throws LoadError on an incorrect response, which fails the whole comparison. */
   run(site: ScenarioSite): Promise<readonly Figure[]>;
@@ -51,16 +56,18 @@ export function canRun({ needs }: Scenario): boolean {
 
 export interface SiteOptions {
   readonly command: ServerCommand;
-  /** How long a load is measured; scenarios may take a multiple of it. */
+  /** How long a load is measured. Scenarios may use a multiple of this. */
   readonly durationMs: number;
-  /** True: as small as can be, to see that everything works. */
+  /** If true, run at the smallest possible scale, as a smoke test. */
   readonly isQuick: boolean;
   readonly seed: number;
   readonly directory: string | null;
   readonly log: (line: string) => void;
 }
 
-/** What a scenario is run with. All that it starts here ends with it. */
+/**
+ * The fixture for one scenario run. Everything started through it is stopped when the run finishes.
+ */
 export class ScenarioSite {
   readonly options: SiteOptions;
   readonly #disposals: (() => Promise<void>)[] = [];
@@ -69,7 +76,7 @@ export class ScenarioSite {
     this.options = options;
   }
 
-  /** A healthy member of its own cluster, with an empty store. */
+  /** Starts a single-member cluster with an empty store and waits until it is healthy. */
   async startMember(
     flags: readonly string[] = [],
     options: Pick<MemberOptions, "furtherClientUrls"> = {},
@@ -86,7 +93,7 @@ export class ScenarioSite {
     return member;
   }
 
-  /** Three members that serve, with an empty store. */
+  /** Starts a three-member cluster with an empty store and waits until it is serving. */
   async startCluster(flags: readonly string[] = []): Promise<Cluster> {
     const { command, directory } = this.options;
     const cluster = await Cluster.start({
@@ -98,13 +105,13 @@ export class ScenarioSite {
     return cluster;
   }
 
-  /** Processes that want a whole core each, until the scenario ends. */
+  /** Starts processes that each saturate one core until the scenario finishes. */
   startBusyLoops(count: number): void {
     const loops = new BusyLoops(count);
     this.#disposals.push(() => loops.stop());
   }
 
-  /** For what a scenario starts by other means. */
+  /** Registers cleanup for a resource that the scenario created directly. */
   onDispose(dispose: () => Promise<void>): void {
     this.#disposals.push(dispose);
   }

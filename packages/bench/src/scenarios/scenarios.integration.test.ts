@@ -9,9 +9,9 @@ const servers = [kvorumServer(), referenceServer()].filter((one) => one !== null
 const skip = servers.length === 0 ? "neither Kvorum's server nor etcd is here" : false;
 
 for (const scenario of allScenarios.filter(canRun)) {
-  test(`scenario "${scenario.name}" runs as small as can be`, { skip }, async () => {
+  test(`scenario "${scenario.name}" runs at minimal scale`, { skip }, async () => {
     const measurements = await compareScenarios({
-      // One server proves the scenario; the comparison itself is for the benchmark.
+      // One server is enough to test the scenario. Comparing servers is left to the benchmark.
       servers: servers.slice(0, 1),
       scenarios: [scenario],
       rounds: 1,

@@ -22,13 +22,13 @@ export const startScenario: Scenario = {
     const etcdctl = join(dirname(site.options.command.argv[0]), "etcdctl");
     const hasEtcdctl = existsSync(etcdctl);
     const get = () => tookMs(etcdctl, [`--endpoints=127.0.0.1:${member.clientPort}`, "get", "key"]);
-    // Its first start may compile it.
+    // The first run of etcdctl may include compilation.
     if (hasEtcdctl) await get();
     let getMs = 0;
     let emptyMs = 0;
     let cpuMs = 0;
     let elapsedMs = 0;
-    // The first start has made the data directory; a restart is what happens again and again.
+    // Measure restarts, the common case. The first start has already created the data directory.
     for (let i = 0; i < starts; i++) {
       await member.restart();
       const usage = processUsage(member.pid ?? 0);

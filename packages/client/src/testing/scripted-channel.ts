@@ -1,4 +1,4 @@
-/** Channels for tests: no sockets, no waiting. */
+/** In-memory channels for tests, without sockets or delays. */
 
 import { CallFailure, type CallMetadata, type Channel, type ChannelStream } from "../channel.ts";
 
@@ -9,14 +9,14 @@ export interface ScriptedCall {
   readonly timeoutMs: number | null;
 }
 
-/** Answers calls with a function; streams are driven by the test. */
+/** A channel whose unary responses come from a callback. The test drives its streams. */
 export class ScriptedChannel implements Channel {
   readonly localAddress = "127.0.0.1:50000";
   readonly closed: Promise<void>;
   readonly streams: ScriptedStream[] = [];
   isOpen = true;
   receivedCount = 0;
-  /** Tells a test that a stream was opened. */
+  /** Called when a stream is opened. */
   onStream: (stream: ScriptedStream) => void = () => {};
   readonly #respond: (call: ScriptedCall) => Uint8Array | CallFailure;
   #settleClosed!: () => void;
@@ -56,7 +56,7 @@ export class ScriptedStream implements ChannelStream {
   readonly metadata: CallMetadata;
   readonly sent: Uint8Array[] = [];
   isCanceled = false;
-  /** Tells a test what was sent. */
+  /** Called with each message that the client sends. */
   onSent: (message: Uint8Array) => void = () => {};
   #queue: Uint8Array[] = [];
   #end: CallFailure | "ok" | null = null;
@@ -94,12 +94,12 @@ export class ScriptedStream implements ChannelStream {
     this.#wake?.();
   }
 
-  /** By the server, the caller or the end of the connection. */
+  /** Whether the stream was closed by the server, the caller or a connection close. */
   get isEnded(): boolean {
     return this.#end !== null;
   }
 
-  /** Messages that nobody has taken yet. */
+  /** Number of delivered messages that have not been read yet. */
   get waiting(): number {
     return this.#queue.length;
   }

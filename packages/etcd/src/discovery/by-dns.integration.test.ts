@@ -1,6 +1,7 @@
 /**
- * Members, clients, a gateway and a proxy that know nothing but a domain. A network and a resolver of their
- * own are needed for that: the system's configuration names no port for name servers.
+ * Tests members, clients, a gateway and a proxy that are configured with only a domain. This needs
+ * a private network namespace and resolver, because the system resolver configuration cannot
+ * specify a name server port.
  */
 
 import assert from "node:assert/strict";
@@ -10,7 +11,7 @@ import { repositoryRoot, skipWithout, TemporaryDirectory } from "@kvorum/testkit
 
 const OWN_NETWORK = ["-n", "-m", "--pid", "--fork", "--kill-child"] as const;
 
-/** False, or why there can be no network of its own here. */
+/** Returns why a network namespace cannot be created on this host, or false if it can. */
 function skipReason(): string | false {
   const missing = skipWithout("unshare", "dnsmasq", "ip", "bash");
   if (missing !== false) return missing;
@@ -47,7 +48,7 @@ etcdctl --endpoints 127.0.0.1:23791 --dial-timeout 60s get greeting
 etcdctl --endpoints 127.0.0.1:23790 member list
 `;
 
-test("members form, and clients, a gateway and a proxy find them, by DNS", {
+test("members bootstrap through DNS, and clients, a gateway and a proxy discover them", {
   skip: skipReason(),
   timeout: 180_000,
 }, () => {

@@ -8,7 +8,7 @@ import { DiscoveryClientOptions, withoutCredentials } from "./discovery-client.t
 
 const log = Logger.create({ level: "fatal", format: "json", sinks: [], clock: systemClock });
 
-test("DiscoveryClientOptions lets the system watch the connection on which it waits", async (t) => {
+test("DiscoveryClientOptions enables TCP keep-alive on a long-poll connection", async (t) => {
   const keepAlive = t.mock.method(Socket.prototype, "setKeepAlive");
   let keepAliveCallsCount = -1;
   const server = createServer((_request, response) => {
@@ -29,7 +29,7 @@ test("DiscoveryClientOptions lets the system watch the connection on which it wa
   }
 });
 
-test("DiscoveryClientOptions takes a service that fails for one that cannot be reached", async () => {
+test("DiscoveryClientOptions retries 5xx responses like connection errors", async () => {
   const statuses = [503, 412, 504];
   const server = createServer((_request, response) => {
     response.statusCode = statuses.shift()!;
@@ -51,7 +51,7 @@ test("DiscoveryClientOptions takes a service that fails for one that cannot be r
   }
 });
 
-test("credentials in URLs go to the service and to the proxy, each its own", async () => {
+test("the service and the proxy each receive the credentials from their own URL", async () => {
   const seen: (string | undefined)[] = [];
   const proxy = createServer(({ url, headers }, response) => {
     seen.push(url, headers.authorization, headers["proxy-authorization"]);

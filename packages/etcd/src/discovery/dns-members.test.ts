@@ -41,7 +41,7 @@ function config(peerUrl: string, srvName = ""): Parameters<typeof membersByDns>[
   };
 }
 
-test("members come from the secure service first, then from the plain one", async () => {
+test("members from the TLS SRV service are listed before those from the plaintext one", async () => {
   const requested: string[] = [];
   const { ports: all } = ports(async (name) => {
     requested.push(name);
@@ -57,7 +57,7 @@ test("members come from the secure service first, then from the plain one", asyn
   assert.equal(found?.initialClusterToken, "t");
 });
 
-test("this member is found by its address where its URL has another name", async () => {
+test("the local member is matched by IP address if its URL uses a different host name", async () => {
   const resolve: ResolveSrv = async (name) => {
     if (name.includes("-ssl")) throw new Error("lookup x: no such host");
     return [
@@ -77,7 +77,7 @@ test("this member is found by its address where its URL has another name", async
   );
 });
 
-test("a domain without records is refused in etcd's words", async () => {
+test("a domain without SRV records fails with etcd's error message", async () => {
   const { ports: all, lines } = ports(async (name) => {
     throw new Error(`lookup ${name} on 10.0.0.53:53: no such host`);
   });
@@ -97,7 +97,7 @@ test("a domain without records is refused in etcd's words", async () => {
   ]);
 });
 
-test("a real name server's records are taken in the order of their priority", {
+test("records from a real name server are sorted by priority", {
   skip: skipWithout("dnsmasq"),
 }, async () => {
   const [port] = await freePorts(1);
@@ -115,7 +115,7 @@ test("a real name server's records are taken in the order of their priority", {
         try {
           return await resolveSrv("_etcd-server._tcp.example.test");
         } catch (error) {
-          // It does not listen yet; the test's own limit ends this.
+          // dnsmasq is not listening yet. The test timeout bounds this loop.
           if (!/connection refused/.test(String(error))) throw error;
         }
       }
@@ -134,7 +134,7 @@ test("a real name server's records are taken in the order of their priority", {
   }
 });
 
-test("one who is no member takes every record, and needs none of its own", async () => {
+test("a non-member uses every record and does not need a record for itself", async () => {
   const { discovery } = config("http://elsewhere.test:1", "blue");
   const urls = await peerUrlsByDns(discovery, async (name) => {
     if (name.startsWith("_etcd-server-ssl-")) throw new Error("no such records");

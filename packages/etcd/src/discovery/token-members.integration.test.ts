@@ -1,4 +1,4 @@
-/** Members meet at a token that a cluster of ours, or of Go's, keeps. */
+/** Tests token-based discovery, with the token stored in a Kvorum or Go etcd cluster. */
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -24,7 +24,7 @@ function connect(url: string): Client {
 }
 
 for (const program of [kvorumServer(), referenceServer()]) {
-  test(`three members form by a token that ${program?.label ?? "Go etcd"} keeps, a fourth is refused`, {
+  test(`three members bootstrap from a token in ${program?.label ?? "Go etcd"}, and a fourth is rejected`, {
     skip: program === null ? "not on PATH: etcd" : false,
   }, async () => {
     const directory = TemporaryDirectory.create({ name: "discovery" });

@@ -1,6 +1,7 @@
 /**
- * Members meet at a URL that one member serves; one too many becomes a proxy, whose clients do not
- * notice when a member dies. One that is to be a proxy finds its members there too.
+ * Tests discovery through a URL that a member serves. A surplus member becomes a proxy, whose
+ * clients are unaffected when a member dies. An explicitly configured proxy finds its members
+ * through the same URL.
  */
 
 import assert from "node:assert/strict";
@@ -21,7 +22,7 @@ import {
 const main = join(repositoryRoot, "packages/etcd/dist/main.js");
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** Waits for a program that is about to listen. */
+/** Waits until the server at `url` reports that it is healthy. */
 async function untilServed(url: string): Promise<void> {
   for (;;) {
     try {
@@ -42,7 +43,10 @@ interface Started {
   readonly url: string;
 }
 
-/** Gives a way to start processes that discover each other; they end with `run`. */
+/**
+ * Calls `run` with a function that starts processes using discovery, and kills them when `run`
+ * finishes.
+ */
 async function withPrograms(
   run: (
     start: (name: string, discovery: string, ...flags: string[]) => Promise<Started>,
@@ -76,7 +80,7 @@ async function end(child: ChildProcess): Promise<void> {
   await once(child, "exit");
 }
 
-test("three members form by --discovery, and a fourth is their proxy", async () => {
+test("three members bootstrap with --discovery, and a fourth becomes their proxy", async () => {
   await withPrograms(async (start) => {
     await withCluster({ programs: [kvorumServer()!] }, async ({ members: [keeper] }) => {
       const token = await (await fetch(`${keeper!.clientUrl}/new?size=3`)).text();
@@ -92,7 +96,8 @@ test("three members form by --discovery, and a fourth is their proxy", async () 
       using client = new Client({ endpoints: [proxy], connect: grpcConnector({ tls: null }) });
       await client.unary(kv.put, { key: bytes("k"), value: bytes("v") });
       await end(members[0]!.child);
-      // Where it was the leader, a write that was on its way to it is lost, as without a proxy.
+      // If the killed member was the leader, a write in flight to it is lost, as it would be
+      // without a proxy.
       let response = await put(proxy, "later");
       while (response.status === 500) response = await put(proxy, "later");
       assert.equal(response.status, 200);
@@ -103,7 +108,7 @@ test("three members form by --discovery, and a fourth is their proxy", async () 
   });
 });
 
-test("a proxy by --proxy on waits at the URL for its members, and remembers them", async () => {
+test("a proxy with --proxy on waits for members at the discovery URL and persists them", async () => {
   await withPrograms(async (start) => {
     await withCluster({ programs: [kvorumServer()!] }, async ({ members: [keeper] }) => {
       const token = await (await fetch(`${keeper!.clientUrl}/new?size=1`)).text();
@@ -113,7 +118,7 @@ test("a proxy by --proxy on waits at the URL for its members, and remembers them
       assert.equal((await put(proxy.url, "first")).status, 201);
       assert.equal((await put(member.url, "second")).status, 200);
       await end(proxy.child);
-      // Nobody answers there: the member is known from before.
+      // This discovery URL is unreachable, so the proxy must use the member list that it saved.
       const again = await start("p", "http://127.0.0.1:1/gone", "--proxy", "on");
       await untilServed(again.url);
       const health = await (await fetch(`${again.url}/health`)).text();

@@ -9,7 +9,7 @@ import { clusterByUrl } from "./url-members.ts";
 
 const log = Logger.create({ level: "fatal", format: "json", sinks: [], clock: systemClock });
 
-test("a discovery URL with a name and a password is asked with them", async () => {
+test("credentials in a discovery URL are sent as Basic authentication", async () => {
   const founder = { key: "/t/1", value: "a=http://a:2380", createdIndex: 2 };
   const service = createServer(({ url, headers }, response) => {
     const isKnown = headers.authorization === `Basic ${btoa("ann:secret")}`;

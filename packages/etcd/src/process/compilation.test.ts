@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 import { thresholdsOf } from "./compilation.ts";
 
-test("V8 knows the flags that its version gets", () => {
+test("the running V8 supports the flags selected for its version", () => {
   const { stdout } = spawnSync(process.execPath, ["--v8-options"], { encoding: "utf8" });
   for (const flag of thresholdsOf(process.versions.v8).flags) {
     const name = flag.replace(/=.*/, "");
@@ -11,14 +11,14 @@ test("V8 knows the flags that its version gets", () => {
   }
 });
 
-test("versions of V8 count bytes or calls", () => {
+test("the thresholds are bytecode budgets or call counts, depending on the V8 version", () => {
   assert.match(thresholdsOf("11.3.244.8-node.38").flags.join(" "), /budget/);
   for (const version of ["12.4.254.21-node.57", "13.6.233.17-node.66", "14.6.202.34-node.34"]) {
     assert.match(thresholdsOf(version).flags.join(" "), /count/);
   }
 });
 
-test("a thread starts under V8's own flags, and the early ones come back behind it", () => {
+test("a worker starts with V8's default flags, and the early-optimization flags are then restored", () => {
   const program = `
     import { once } from "node:events";
     import { setTimeout as sleep } from "node:timers/promises";

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { test } from "node:test";
 
-/** What a new process prints, whose heap is its own. */
+/** Runs `program` in a new process, so that it has a fresh heap, and returns its stdout. */
 function printedBy(program: string): string {
   const module = JSON.stringify(new URL("./first-collection.js", import.meta.url));
   const whole = `import { collectStartGarbage } from ${module};\n${program}`;
@@ -13,7 +13,7 @@ function printedBy(program: string): string {
   return stdout;
 }
 
-test("garbage is collected, and V8's flags are as before", () => {
+test("garbage is collected and V8's flags are restored", () => {
   const printed = printedBy(`
     import { setImmediate as turn } from "node:timers/promises";
     import { cachedDataVersionTag as tag } from "node:v8";
@@ -23,7 +23,7 @@ test("garbage is collected, and V8's flags are as before", () => {
   assert.equal(printed, "true undefined true undefined\n");
 });
 
-test("a large heap is left alone", () => {
+test("a large heap is not collected", () => {
   const printed = printedBy(`
     const kept = new Array(10_000_000).fill(0.5);
     console.log(collectStartGarbage(), kept.length);`);

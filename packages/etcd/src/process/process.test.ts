@@ -36,7 +36,7 @@ test("describeStartupFailure() names the cause of a startup error", () => {
   );
 });
 
-test("listenErrorText() words a failed bind as Go does", () => {
+test("listenErrorText() formats a bind error as Go does", () => {
   const failed = (fields: object): Error => Object.assign(new Error("x"), fields);
   assert.equal(
     listenErrorText(
@@ -70,14 +70,14 @@ function ranked(niceness: number, { current = 0, refused = [] as string[] } = {}
   return { applied, logged };
 }
 
-test("applyNiceness() ranks the member first unless somebody has ranked it", () => {
+test("applyNiceness() raises the priority by default unless the niceness was already changed", () => {
   assert.deepEqual(ranked(-10), { applied: ["thread -10", "session -10"], logged: [] });
   assert.deepEqual(ranked(-10, { current: 5 }), { applied: [], logged: [] });
   assert.deepEqual(ranked(-5, { current: 5 }).applied, ["thread -5", "session -5"]);
   assert.deepEqual(ranked(0), { applied: [], logged: [] });
 });
 
-test("applyNiceness() goes on where it is refused, tells what, and warns of what was asked for", () => {
+test("applyNiceness() logs a denied change and continues, warning if the value was explicit", () => {
   const stays = "failed to set process priority";
   const within = "process priority applies only within its session";
   const refused = ["thread"];
@@ -89,7 +89,7 @@ test("applyNiceness() goes on where it is refused, tells what, and warns of what
   });
 });
 
-test("sessionOf() finds the session behind any process name", () => {
+test("sessionOf() parses the session ID regardless of the process name", () => {
   assert.equal(sessionOf("4711 (node) S 1 4700 4699 0 -1 4194560"), 4699);
   assert.equal(sessionOf("4711 (a) R 9 (b) S 1 4700 4699 0 -1 4194560"), 4699);
 });

@@ -23,7 +23,7 @@ function watched(usage: { ranMs: number; waitedMs: number }, ports: Partial<Sche
 
 const BUSY = { ranMs: 100, waitedMs: 400 };
 
-test("slices get shorter once, when the member has lately waited longer than it has run", () => {
+test("the time slice is shortened once, when recent wait time exceeds run time", () => {
   const usage = { ranMs: 9000, waitedMs: 500 };
   const { time, asked } = watched(usage);
   usage.waitedMs += 10;
@@ -36,7 +36,7 @@ test("slices get shorter once, when the member has lately waited longer than it 
   assert.equal(time.waitingCount, 0);
 });
 
-test("slices stay without a raised priority, under a seccomp filter, and without /proc", () => {
+test("the time slice is unchanged without a raised priority, under seccomp, or without /proc", () => {
   const filtered = { read: (name: string) => (name === "status" ? "Seccomp:\t2\n" : "1 9e9 1") };
   assert.equal(watched(BUSY).asked.length, 1);
   for (const ports of [{ niceness: () => 0 }, filtered, { read: () => null }]) {
@@ -45,7 +45,7 @@ test("slices stay without a raised priority, under a seccomp filter, and without
   }
 });
 
-test("a refusal of shorter slices is logged, and the member goes on", () => {
+test("a failure to shorten the time slice is logged and is not fatal", () => {
   const { logged } = watched(BUSY, { shorten: () => assert.fail("operation not permitted") });
   assert.deepEqual(logged, ["failed to set the scheduler time slice"]);
 });

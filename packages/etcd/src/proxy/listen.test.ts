@@ -44,7 +44,7 @@ async function echo(port: number, tls?: object): Promise<string> {
   }
 }
 
-test("listening() serves plain, and under TLS only those whom the authority knows", {
+test("listening() serves plaintext, and with TLS accepts only clients signed by the CA", {
   skip: skipWithout("openssl"),
 }, async () => {
   const plain = await serveEcho(null);

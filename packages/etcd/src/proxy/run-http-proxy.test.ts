@@ -16,7 +16,7 @@ async function listen(server: Server): Promise<string> {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-test("a proxy whose certificate names a user forwards gRPC without it, and says so", {
+test("a proxy whose certificate names a user omits it when forwarding gRPC and logs a warning", {
   skip: skipWithout("openssl"),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "proxy-user" });
@@ -33,7 +33,7 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
     requestCert: true,
     rejectUnauthorized: false,
   });
-  /** Whether each proxy showed a certificate. */
+  /** Whether each proxy presented a client certificate. */
   const shown: boolean[] = [];
   grpc.on("secureConnection", (socket) => {
     shown.push(socket.getPeerX509Certificate() !== undefined);
@@ -46,7 +46,10 @@ test("a proxy whose certificate names a user forwards gRPC without it, and says 
   });
   const peerUrl = await listen(peer);
 
-  /** What comes back through a proxy with such a certificate, and its warnings. */
+  /**
+   * Returns the echo through a proxy whose certificate has this common name, and the proxy's
+   * warnings.
+   */
   const echoThrough = async (commonName: string): Promise<readonly [string, string]> => {
     const name = `proxy-${commonName}`;
     const pair = authority.issue({ name, commonName, alternativeNames: "IP:127.0.0.1" });

@@ -13,7 +13,10 @@ export async function list(call: CommandCall): Promise<number> {
   });
 }
 
-/** `alarm disarm`: the server knows no "all", so each alarm is ended on its own. */
+/**
+ * `alarm disarm`: deactivates each alarm separately, because the server cannot disarm all in one
+ * call.
+ */
 export async function disarm(call: CommandCall): Promise<number> {
   if (call.args.length !== 0) throw badArguments("alarm disarm command accepts no arguments");
   return await withClient(call, async (session, client, options) => {

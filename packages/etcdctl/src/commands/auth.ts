@@ -5,7 +5,7 @@ import { withClient } from "../session.ts";
 
 const ROOT = "root";
 
-/** `auth enable`: gives user root its role first if that is all that is missing. */
+/** `auth enable`: first grants the root role to the root user if only that is missing. */
 export async function enable(call: CommandCall): Promise<number> {
   noArguments(call, "enable");
   return await withClient(call, async (session, client, options) => {

@@ -48,16 +48,16 @@ const PERF_SECONDS = 60;
 const PERF_KEY_BYTES = 256;
 const PERF_VALUE_BYTES = 1024;
 const DATA_PART_BYTES = 512;
-/** How often writes are handed out, within their rate. */
+/** Interval at which rate-limited writes are dispatched. */
 const PACE_MS = 5;
 const BAR_INTERVAL_MS = 1000;
 const BYTES_PER_MEGABYTE = 1024 * 1024;
-/** A write without an answer by then has failed. */
+/** Timeout for each write. */
 const WRITE_LIMIT_MS = 30_000;
-/** Longer than any range of test keys takes to delete. */
+/** Cleanup timeout, long enough to delete any range of test keys. */
 const CLEANUP_LIMIT_MS = 600_000;
 
-/** `check perf`: a minute of writes at a rate that the cluster should bear. */
+/** `check perf`: writes for one minute at a rate that the cluster should sustain. */
 export async function perf(call: CommandCall): Promise<number> {
   const load = PERF_LOADS[loadIndex(call)]!;
   return await withSession(call, async (session) => {
@@ -73,7 +73,7 @@ export async function perf(call: CommandCall): Promise<number> {
   });
 }
 
-/** `check datascale`: many keys, and the memory that the member takes for them. */
+/** `check datascale`: writes many keys and reports how much memory the member uses for them. */
 export async function dataScale(call: CommandCall): Promise<number> {
   const load = DATA_LOADS[loadIndex(call)]!;
   return await withSession(call, async (session) => {
@@ -144,7 +144,7 @@ function prefixRange(prefix: string): { key: Uint8Array; rangeEnd: Uint8Array } 
   return { key, rangeEnd: prefixEnd(key) };
 }
 
-/** Returns the seconds that it took; SIGINT ends it early. */
+/** Writes at the load's rate and returns the elapsed seconds. SIGINT stops it early. */
 async function writeAtRate(
   session: Session,
   clients: readonly Client[],
@@ -173,7 +173,7 @@ async function writeAtRate(
   };
   const restore = terminal.onInterrupt(() => {
     isStopped = true;
-    // The next one ends the program: the cluster may not answer any more.
+    // Let a second SIGINT kill the process, since the cluster may be unresponsive.
     restore();
   });
   const bar = progressBar(session, PERF_SECONDS, () =>
@@ -248,7 +248,7 @@ async function putOne(
   }
 }
 
-/** The prefix, then a random number as a varint, then zeros. */
+/** Returns a key that consists of the prefix, a random varint and zero padding. */
 function keyWithVarint(prefix: string): Uint8Array {
   const head = textToBytes(prefix);
   const key = new Uint8Array(head.length + PERF_KEY_BYTES);
@@ -279,7 +279,7 @@ function progressBar(session: Session, total: number, done: () => number): { fin
   };
 }
 
-/** Deletes the test keys, then compacts and defragments if told to. */
+/** Deletes the test keys, then compacts and defragments if the flags request it. */
 async function cleanUp(session: Session, client: Client, prefix: string): Promise<void> {
   const { flags, terminal } = session;
   let revision: number;
@@ -316,7 +316,10 @@ async function cleanUp(session: Session, client: Client, prefix: string): Promis
 
 const MEMORY_METRIC = "process_resident_memory_bytes";
 
-/** From the first endpoint's metrics. Says why and ends the command when they cannot be read. */
+/**
+ * Reads resident memory from the first endpoint's metrics. If that fails, prints the reason and
+ * fails the command.
+ */
 async function residentBytes(session: Session, moment: "before" | "after"): Promise<number> {
   const { terminal } = session;
   const problem = (text: string) => {

@@ -23,7 +23,7 @@ export async function run(call: CommandCall): Promise<number> {
   return 1;
 }
 
-/** `__complete <word...>`: what the last word, unfinished, may become. */
+/** `__complete <word...>`: prints the completions for the last, partial argument. */
 export async function complete({ path, args, terminal }: CommandCall): Promise<number> {
   terminal.writeOut(completionResponse(path[0], args, globalFlags));
   return 0;

@@ -4,7 +4,7 @@ import { type CommandCall, CommandError, ExitCode } from "@kvorum/command-line";
 import { queryEach } from "../each-endpoint.ts";
 import { clusterEndpoints, withSession } from "../session.ts";
 
-/** `defrag`: one endpoint after the other, whatever happens to one of them. */
+/** `defrag`: defragments the endpoints sequentially, continuing if one fails. */
 export async function run(call: CommandCall): Promise<number> {
   const { flags, terminal } = call;
   if (flags.isChanged("data-dir")) return await (await import("./offline.ts")).defragOffline(call);

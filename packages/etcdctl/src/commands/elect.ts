@@ -7,7 +7,7 @@ import { getRendering } from "../render/kv.ts";
 import type { Session } from "../session.ts";
 
 const TTL_SECONDS = 60;
-/** How long resigning may take; after that the lease ends the leadership. */
+/** Timeout for resigning. If it is exceeded, leadership is released when the lease expires. */
 const RELEASE_LIMIT_MS = 5000;
 
 /** `elect <name> [proposal]` */

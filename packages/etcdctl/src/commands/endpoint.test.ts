@@ -14,11 +14,11 @@ const responses: { readonly [path: string]: Responder } = {
   "/etcdserverpb.Maintenance/Defragment": (call) =>
     call.respond(pb.encodeDefragmentResponse({ header })),
 };
-/** No limit for the login: the machine may be busy. */
+/** Disables the login timeout, because the host may be busy. */
 const flags = ["--user=root:pw", "--dial-timeout=0", "--command-timeout=60s"];
 const commands = [["endpoint", "status"], ["endpoint", "hashkv"], ["defrag"]];
 
-test("commands that ask each endpoint go on behind one where nobody can log in", async () => {
+test("per-endpoint commands continue after login fails on one endpoint", async () => {
   await using broken = await ScriptedMember.start({
     [AUTHENTICATE]: (call) => call.fail(GrpcStatus.Internal, "out of order"),
   });
@@ -32,7 +32,7 @@ test("commands that ask each endpoint go on behind one where nobody can log in",
   }
 });
 
-test("a wrong password ends commands that ask each endpoint", async () => {
+test("a wrong password aborts per-endpoint commands", async () => {
   const { status, text } = errorTable.AuthFailed;
   await using member = await ScriptedMember.start({
     ...responses,

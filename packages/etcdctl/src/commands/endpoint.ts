@@ -13,7 +13,9 @@ import {
 } from "../render/endpoint.ts";
 import { clusterEndpoints, type Session, withSession } from "../session.ts";
 
-/** `endpoint health`: all endpoints at once, results in the order in which they come. */
+/**
+ * `endpoint health`: checks all endpoints concurrently and lists the results in completion order.
+ */
 export async function health(call: CommandCall): Promise<number> {
   return await withEndpoints(call, async (session, endpoints) => {
     const results: EndpointHealth[] = [];
@@ -40,7 +42,7 @@ async function checkHealth(session: Session, endpoint: string): Promise<Endpoint
     try {
       await client.unary(kv.range, { key: utf8ToBytes("health") }, options);
     } catch (failure) {
-      // Whoever is refused for lack of a permission has reached a leader.
+      // A permission error still shows that the request reached a leader.
       const { cause, message } = callFailed(failure);
       if (!isPermissionDenied(cause)) error = message;
     }

@@ -24,7 +24,7 @@ export async function run(call: CommandCall): Promise<number> {
   });
 }
 
-/** The parts of a streamed range, put together: the last one carries header, more and count. */
+/** Merges the chunks of a streamed range. The last chunk carries `header`, `more` and `count`. */
 async function rangeStream(
   client: Client,
   request: Init<pb.RangeRequest>,

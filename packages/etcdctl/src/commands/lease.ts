@@ -96,7 +96,7 @@ export async function keepAlive(call: CommandCall): Promise<number> {
   });
 }
 
-/** For the commands without a deadline, whose failures all end with code 2. */
+/** Runs a lease command that has no deadline and exits with code 2 on any failure. */
 async function withLeaseClient(
   call: CommandCall,
   body: (session: Session, client: Client) => Promise<number>,
@@ -113,7 +113,7 @@ async function withLeaseClient(
 
 function wrapped(error: unknown, action: string): CommandError {
   const failure = callFailed(error);
-  // A format that cannot show the result is no failure of the call.
+  // An output format error is not an RPC failure, so it is not wrapped.
   if (failure === error) return failure;
   return new CommandError(ExitCode.Error, `${action} (${failure.message})`, error);
 }

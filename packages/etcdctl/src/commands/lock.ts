@@ -8,13 +8,15 @@ import { unlessLost } from "../lost-lease.ts";
 import { getRendering } from "../render/kv.ts";
 import type { Session } from "../session.ts";
 
-/** What a lease gets when `--ttl` makes no sense. */
+/** The lease TTL to use if `--ttl` is not positive. */
 const DEFAULT_TTL_SECONDS = 60;
-/** How long giving the lock back may take; after that its lease ends it. */
+/**
+ * Timeout for releasing the lock. If it is exceeded, the lock is released when its lease expires.
+ */
 const RELEASE_LIMIT_MS = 5000;
 const LOST_MEANWHILE =
   "Error: lost the lock while running the command; another client may hold it (session expired)";
-/** What a child that a signal ended counts as. */
+/** The exit code to use if the child was killed by a signal. */
 const SIGNALED_EXIT_CODE = 255;
 
 /** `lock <name> [command...]` */
@@ -45,7 +47,8 @@ export async function run(call: CommandCall): Promise<number> {
       try {
         if (command[0] !== undefined) {
           let isRunning = true;
-          // Nobody can take back what the command does meanwhile; but it must be known.
+          // The command's effects cannot be undone if the lock is lost, but the user must be
+          // warned.
           void lease.lost.then(() => {
             if (isRunning) terminal.writeError(`${LOST_MEANWHILE}\n`);
           });

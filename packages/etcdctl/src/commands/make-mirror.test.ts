@@ -6,7 +6,7 @@ import { ScriptedMember } from "../testing/scripted-member.ts";
 import { runWords } from "../testing/scripted-terminal.ts";
 import { destinationPrefix } from "./make-mirror.ts";
 
-test("a mirror writes below the prefix of the source, unless another one or none is asked for", () => {
+test("make-mirror uses the source prefix unless --dest-prefix or --no-dest-prefix is set", () => {
   const prefixOf = (given: { prefix?: string; "dest-prefix"?: string }, hasNone = false) =>
     bytesToText(
       destinationPrefix({
@@ -19,7 +19,7 @@ test("a mirror writes below the prefix of the source, unless another one or none
   assert.equal(prefixOf({ prefix: "app/" }, true), "");
 });
 
-test("a destination that nobody serves is told at once", async () => {
+test("an unreachable destination is reported at startup", async () => {
   const kvs = [{ key: Uint8Array.of(97), value: Uint8Array.of(98) }];
   await using source = await ScriptedMember.start({
     "/etcdserverpb.KV/Range": (call) => call.respond(pb.encodeRangeResponse({ kvs })),

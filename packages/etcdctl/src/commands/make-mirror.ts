@@ -20,12 +20,15 @@ import {
 } from "../session.ts";
 
 const REPORT_INTERVAL_MS = 30_000;
-/** Keys of one page of the first copy. */
+/** Keys per page during the initial copy. */
 const PAGE_KEYS = 1000;
-/** Puts under way at once while the first copy runs; its keys are all different. */
+/** Maximum concurrent puts during the initial copy, in which all keys are distinct. */
 const MAX_OPEN_PUTS = 64;
 
-/** `make-mirror <destination>`: copies what is there, then follows. Ends only by an error. */
+/**
+ * `make-mirror <destination>`: copies the existing keys and then mirrors changes. Exits only on an
+ * error.
+ */
 export async function run(call: CommandCall): Promise<number> {
   const { args, flags, terminal } = call;
   const destination = args[0];
@@ -64,12 +67,12 @@ export async function run(call: CommandCall): Promise<number> {
     } finally {
       target.close();
     }
-    // The watch just ended; Go prints an error that is none.
+    // The watch closed without an error. Go's etcdctl prints a nil error in this case.
     throw new CommandError(ExitCode.Error, "<nil>");
   });
 }
 
-/** The prefix of the source, unless another one or none was asked for. */
+/** Returns the source prefix, unless `--dest-prefix` or `--no-dest-prefix` overrides it. */
 export function destinationPrefix(flags: Pick<FlagSet, "string" | "bool">): Uint8Array {
   const given = flags.string("dest-prefix");
   const isDefaulted = given === "" && !flags.bool("no-dest-prefix");
@@ -134,7 +137,7 @@ class Mirror {
     this.#maxTxnOps = options.maxTxnOps;
   }
 
-  /** Copies the keys of one revision, and returns it. */
+  /** Copies all keys at a single revision and returns that revision. */
   async copyAll(): Promise<number> {
     const { rangeEnd } = this.#range();
     let { key } = this.#range();
@@ -155,7 +158,10 @@ class Mirror {
     }
   }
 
-  /** Applies changes from this revision on, one transaction for each. Returns when the watch ends. */
+  /**
+   * Applies changes starting at `startRevision`, one transaction per revision. Returns when the
+   * watch closes.
+   */
   async follow(startRevision: number): Promise<void> {
     const watches = new WatchConnection(this.#source, { requireLeader: false });
     try {
@@ -208,7 +214,10 @@ class Mirror {
     await flush();
   }
 
-  /** The first occurrence of the prefix, wherever it is, becomes the destination's. */
+  /**
+   * Replaces the first occurrence of the source prefix, anywhere in the key, with the destination
+   * prefix.
+   */
   #targetKey(key: Uint8Array): Uint8Array {
     if (this.#prefixText === this.#destinationText) return key;
     const text = bytesToLatin1(key);

@@ -9,7 +9,7 @@ import { withClient } from "../session.ts";
 /** `member list` */
 export async function list(call: CommandCall): Promise<number> {
   const consistency = call.flags.string("consistency");
-  // etcdctl names the default of another command here.
+  // Go's etcdctl prints another command's default here instead of the invalid value.
   if (consistency !== "l" && consistency !== "s") {
     throw badFeature('unknown consistency flag "l"');
   }

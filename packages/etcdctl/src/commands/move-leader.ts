@@ -4,7 +4,10 @@ import { badArguments, type CommandCall, callFailed, messageRendering } from "@k
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { withSession } from "../session.ts";
 
-/** `move-leader <memberID>`: asks each endpoint until one is the leader, and tells that one. */
+/**
+ * `move-leader <memberID>`: queries the endpoints to find the leader and sends it the transfer
+ * request.
+ */
 export async function run(call: CommandCall): Promise<number> {
   const { args, terminal } = call;
   if (args.length !== 1) throw badArguments("move-leader command needs 1 argument");

@@ -1,4 +1,7 @@
-/** Offline commands that scripts for etcd before 3.6 run with etcdctl. etcdutl implements them. */
+/**
+ * Offline commands that were part of etcdctl before etcd 3.6, kept for existing scripts. They
+ * delegate to etcdutl.
+ */
 
 import type { CommandCall } from "@kvorum/command-line";
 import { run } from "@kvorum/etcdutl";

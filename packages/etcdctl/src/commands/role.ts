@@ -111,7 +111,7 @@ function revokedRange(range: { key: Uint8Array; rangeEnd: Uint8Array }): Uint8Ar
   const { key, rangeEnd } = range;
   if (rangeEnd.length === 0) return [utf8ToBytes("key "), key];
   const head = [utf8ToBytes("range ["), shownKey(range), utf8ToBytes(", ")];
-  // The open range has no bracket at its end: so etcdctl prints it.
+  // Like Go's etcdctl, omit the closing bracket for an open-ended range.
   return isOpen(rangeEnd)
     ? [...head, utf8ToBytes("<open ended>")]
     : [...head, rangeEnd, utf8ToBytes(")")];

@@ -24,7 +24,7 @@ export async function save(call: CommandCall): Promise<number> {
     throw badArguments("snapshot save expects one argument <filename>");
   }
   return await withSession(call, async (session) => {
-    // Etcdctl gives every failure of this command the code of an interruption.
+    // Go's etcdctl exits with the Interrupted code for every failure of this command.
     try {
       const version = await download(call, session, path);
       terminal.writeOut(`Snapshot saved at ${path}\n`);
@@ -37,7 +37,10 @@ export async function save(call: CommandCall): Promise<number> {
   });
 }
 
-/** Returns the storage version that the server names; "" if it names none. */
+/**
+ * Downloads the snapshot and returns the storage version that the server reports, or "" if it
+ * reports none.
+ */
 async function download(call: CommandCall, session: Session, path: string): Promise<string> {
   const { terminal, endpoints } = session;
   if (endpoints.length !== 1) {
@@ -52,7 +55,7 @@ async function download(call: CommandCall, session: Session, path: string): Prom
   const endpoint = endpoints[0]!;
   const client = await session.connectedClient({ logger: "client" });
   const file = new SnapshotFile(path);
-  // The signal ends the process as it would have, but nothing is left behind.
+  // Remove the partial file, then re-raise the signal to terminate the process.
   const ignoreSignals = terminal.onInterrupt((signal) => {
     ignoreSignals();
     file.close();

@@ -5,7 +5,7 @@ import { txnRendering } from "../render/kv.ts";
 import { withClient } from "../session.ts";
 import { readTransaction } from "../txn-script.ts";
 
-/** `txn`: the transaction comes from stdin, with prompts under `-i`. */
+/** `txn`: reads the transaction from stdin, with prompts if `-i` is set. */
 export async function run(call: CommandCall): Promise<number> {
   const { args, flags, terminal } = call;
   if (args.length !== 0) throw badArguments("txn command does not accept argument");

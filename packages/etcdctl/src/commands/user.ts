@@ -124,7 +124,10 @@ export async function revokeRole(call: CommandCall): Promise<number> {
   });
 }
 
-/** From the keyboard, twice; or with `--interactive=false` the first word of stdin's first line. */
+/**
+ * Prompts twice for the password. With `--interactive=false`, reads the first word of the first
+ * line of stdin instead.
+ */
 async function promptPassword(call: CommandCall, name: string): Promise<string> {
   const { terminal } = call;
   if (!call.flags.bool("interactive")) {

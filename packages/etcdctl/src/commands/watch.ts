@@ -52,7 +52,7 @@ export async function run(call: CommandCall): Promise<number> {
   );
 }
 
-/** Interactive mode: each line starts a watch that stays, or asks for progress. */
+/** Interactive mode: each input line either starts a persistent watch or requests progress. */
 async function serveLines(
   call: CommandCall,
   session: Session,
@@ -60,7 +60,7 @@ async function serveLines(
   environment: WatchEnvironment,
 ): Promise<void> {
   const { terminal } = call;
-  // A watch that ends badly ends the program, even while the next line is awaited.
+  // A failed watch terminates the command, even while it is waiting for the next line.
   let fail: (error: unknown) => void;
   const failed = new Promise<never>((_resolve, reject) => {
     fail = reject;
@@ -125,7 +125,10 @@ function watchRequest(given: WatchArguments, flags: FlagSet): WatchRequest {
   };
 }
 
-/** Prints a watch to its end, and says on stderr why the server ended it. */
+/**
+ * Prints a watch's responses until it closes. If the server cancels it, prints the reason to
+ * stderr.
+ */
 async function follow(
   session: Session,
   watch: Watch,
@@ -152,7 +155,7 @@ function cancelReason(response: pb.WatchResponse): string {
   return response.cancelReason === "" ? errorTable.FutureRev.text : response.cancelReason;
 }
 
-/** Runs the program once for each event, one after the other. */
+/** Runs the command once per event, sequentially. */
 async function runForEach(
   session: Session,
   response: pb.WatchResponse,

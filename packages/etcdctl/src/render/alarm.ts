@@ -1,4 +1,4 @@
-/** Alarms. */
+/** Renders the results of the alarm commands. */
 
 import { messageRendering, type Rendering } from "@kvorum/command-line";
 import { etcdserverpb as pb } from "@kvorum/proto";

@@ -1,4 +1,4 @@
-/** Results of the endpoint commands: one row for each endpoint. */
+/** Renders the results of the endpoint commands, one row per endpoint. */
 
 import { quoteText } from "@kvorum/base";
 import {
@@ -14,9 +14,9 @@ import { type FieldsOptions, headerFields } from "./header.ts";
 export interface EndpointHealth {
   readonly endpoint: string;
   readonly isHealthy: boolean;
-  /** Go's form. */
+  /** Elapsed time, formatted as a Go duration. */
   readonly took: string;
-  /** "" when there is nothing to say. */
+  /** The error message, or "" if there is none. */
   readonly error: string;
 }
 
@@ -30,7 +30,7 @@ export interface EndpointHash {
   readonly hash: pb.HashKVResponse;
 }
 
-/** `writeError` takes the lines of unhealthy endpoints, which go to stderr. */
+/** Renders health results. Lines for unhealthy endpoints go to stderr through `writeError`. */
 export function healthRendering(
   results: readonly EndpointHealth[],
   writeError: (text: string) => void,

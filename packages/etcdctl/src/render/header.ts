@@ -1,4 +1,4 @@
-/** The response header in the fields format, and identifiers in both notations. */
+/** Renders the response header in the fields format, and IDs in decimal or hexadecimal. */
 
 import { messageRendering, type Output, type Rendering } from "@kvorum/command-line";
 import { etcdserverpb as pb } from "@kvorum/proto";
@@ -17,22 +17,24 @@ export function headerFields(
   const { clusterId, memberId, revision, raftTerm } = header ?? NO_HEADER;
   output.line(`"ClusterID" : ${identifier(clusterId, options)}`);
   output.line(`"MemberID" : ${identifier(memberId, options)}`);
-  // Calls that have no revision leave it out of their header.
+  // Some responses have no revision in their header.
   if (revision > 0) output.line(`"Revision" : ${revision}`);
   output.line(`"RaftTerm" : ${raftTerm}`);
 }
 
-/** A cluster or member id: decimal, or hexadecimal without padding. */
+/** Formats a cluster or member ID as decimal or unpadded hexadecimal. */
 export function identifier(id: bigint, options: FieldsOptions): string {
   return options.isHex ? id.toString(16) : id.toString();
 }
 
-/** Sixteen digits; a negative id, which Go prints with its sign, keeps the width. */
+/**
+ * Formats a lease ID as 16 hex digits. As in Go, the sign of a negative ID counts toward the width.
+ */
 export function leaseHex(id: bigint): string {
   return id < 0n ? `-${(-id).toString(16).padStart(15, "0")}` : id.toString(16).padStart(16, "0");
 }
 
-/** An answer with nothing but a header: said in one line, or as the header's fields. */
+/** Renders a header-only response as `line`, or as the header's fields. */
 export function doneRendering(
   type: string,
   response: { readonly header: pb.ResponseHeader | null },

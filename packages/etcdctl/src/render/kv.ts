@@ -1,4 +1,4 @@
-/** Results of get, put, del and txn. */
+/** Renders the results of get, put, del and txn. */
 
 import { quoteBytes, utf8ToBytes } from "@kvorum/base";
 import { messageRendering, type Output, type Rendering } from "@kvorum/command-line";
@@ -9,7 +9,10 @@ export interface KvOptions {
   readonly isHex: boolean;
 }
 
-/** A key or value as the simple format prints it: raw, or every byte as `\x66`. */
+/**
+ * Returns a key or value as the simple format prints it: raw, or with every byte escaped like
+ * `\x66`.
+ */
 export function printedBytes(bytes: Uint8Array, options: KvOptions): Uint8Array {
   if (!options.isHex) return bytes;
   let text = "";
@@ -22,7 +25,7 @@ export function keyValueLines(output: Output, kv: mvccpb.KeyValue, options: KvOp
   output.bytesLine(printedBytes(kv.value, options));
 }
 
-/** The six lines of a key, each name with the prefix. */
+/** Prints the six fields of a key-value pair, with `prefix` before each field name. */
 export function keyValueFields(
   output: Output,
   prefix: string,

@@ -1,6 +1,7 @@
 /**
- * Results of the lease commands. Their json is not the wire's: the header's fields stand beside
- * the others, under Go's names. Their protobuf is the header alone, as etcdctl prints it.
+ * Renders the results of the lease commands. Their JSON differs from the wire message: it flattens
+ * the header fields into the top level and uses Go's field names. As in Go's etcdctl, the protobuf
+ * output contains only the header.
  */
 
 import { concatBytes, quoteBytes, utf8ToBytes } from "@kvorum/base";

@@ -1,11 +1,11 @@
-/** Results of the member commands. */
+/** Renders the results of the member commands. */
 
 import { quoteText } from "@kvorum/base";
 import { type JsonOptions, messageRendering, type Rendering } from "@kvorum/command-line";
 import { type MessageDescriptor, etcdserverpb as pb } from "@kvorum/proto";
 import { type FieldsOptions, headerFields, identifier } from "./header.ts";
 
-/** With --hex these become strings, in the member commands only. */
+/** JSON fields that --hex prints as hex strings. Applies only to the member commands. */
 const HEX_FIELDS: JsonOptions = { hexFields: new Set(["cluster_id", "member_id", "ID"]) };
 
 export function memberListRendering(
@@ -46,7 +46,10 @@ function memberRow(member: pb.Member): (string | boolean)[] {
   ];
 }
 
-/** The answer of a change: one line in the simple format, no fields. */
+/**
+ * Renders the response to a membership change. The simple format is one line, and the fields format
+ * is not supported.
+ */
 export function memberChangeRendering(
   descriptor: MessageDescriptor,
   response: { readonly header: pb.ResponseHeader | null },
@@ -61,7 +64,7 @@ export function memberChangeRendering(
   });
 }
 
-/** Sixteen columns, padded with blanks. */
+/** Formats an ID as hexadecimal, space-padded to 16 columns. */
 function paddedHex(id: bigint): string {
   return id.toString(16).padStart(16);
 }

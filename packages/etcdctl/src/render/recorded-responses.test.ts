@@ -1,4 +1,7 @@
-/** The recorded protobuf output of a command, decoded, must render as its other recorded formats. */
+/**
+ * Decodes a command's recorded protobuf output and checks that it renders as recorded in the other
+ * formats.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -22,7 +25,7 @@ const commands: [string, (bytes: Uint8Array) => Rendering][] = [
 ];
 
 for (const [command, rendering] of commands) {
-  test(`render() shows the recorded answer of "${command}" as recorded`, { skip }, () => {
+  test(`render() reproduces the recorded output of "${command}"`, { skip }, () => {
     const printed = (words: string) => lines!.find((line) => line.cmd === words)?.stdout ?? null;
     const dump = printed(`${command} -w protobuf | od -An -tx1 | tr -d "\\n"`);
     assert.ok(dump !== null);

@@ -45,7 +45,7 @@ function kv(key: string, value: string, lease = 0n): mvccpb.KeyValue {
   };
 }
 
-test("getRendering() is exact to 64 bits, escapes and quotes as Go does", () => {
+test("getRendering() preserves 64-bit integers, and escapes and quotes as Go does", () => {
   const response = {
     header,
     kvs: [kv("<&>\u2028", "\xff\n", 9223372036854775807n)],
@@ -128,7 +128,7 @@ test("txnRendering() shows nested transactions in full", () => {
   );
 });
 
-test("watchRendering() names all fields in json and each event in the others", () => {
+test("watchRendering() prints all fields in JSON and each event in the other formats", () => {
   const response: pb.WatchResponse = {
     ...pb.createWatchResponse(),
     header,
@@ -156,7 +156,7 @@ test("watchRendering() names all fields in json and each event in the others", (
   assert.equal(decoded.events.length, 2);
 });
 
-test("lease renderings flatten the header and print only it as protobuf", () => {
+test("lease renderings flatten the header in JSON and print only the header as protobuf", () => {
   const grant = { header, ID: 6324357864408468050n, TTL: 60, error: "" };
   assert.equal(
     shown("simple", grantRendering(grant, plain)),
@@ -211,7 +211,7 @@ test("lease renderings flatten the header and print only it as protobuf", () => 
   );
 });
 
-test("member renderings pad with blanks and hex only their own json", () => {
+test("member renderings pad IDs with spaces and apply --hex to their JSON", () => {
   const member = {
     ID: 0x8299d35f3a055f47n,
     name: "",
@@ -242,7 +242,7 @@ test("member renderings pad with blanks and hex only their own json", () => {
   });
 });
 
-test("endpoint renderings give one row for each endpoint", () => {
+test("endpoint renderings print one row per endpoint", () => {
   const status: pb.StatusResponse = {
     ...pb.createStatusResponse(),
     header,
@@ -293,7 +293,7 @@ test("endpoint renderings give one row for each endpoint", () => {
   );
 });
 
-test("alarmRendering() names alarms, known or not", () => {
+test("alarmRendering() prints known and unknown alarm types", () => {
   const response = {
     header: null,
     alarms: [
@@ -308,7 +308,7 @@ test("alarmRendering() names alarms, known or not", () => {
   assert.equal(shown("json", alarmRendering(pb.createAlarmResponse(), plain)), "{}\n");
 });
 
-test("roleRendering() names prefixes and open ends", () => {
+test("roleRendering() labels prefixes and open-ended ranges", () => {
   const { READ, WRITE, READWRITE } = authpb.PermissionType;
   const perm = [
     { permType: READ, key: bytes("k1"), rangeEnd: bytes("") },

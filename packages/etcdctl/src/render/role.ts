@@ -1,4 +1,4 @@
-/** Roles and their permissions. */
+/** Renders roles and their permissions. */
 
 import { compareBytes, concatBytes, equalBytes, quoteBytes, utf8ToBytes } from "@kvorum/base";
 import { messageRendering, type Output, type Rendering } from "@kvorum/command-line";
@@ -30,7 +30,7 @@ function permissionName(type: number): string {
 
 function roleLines(output: Output, role: string, permissions: readonly authpb.Permission[]): void {
   output.line(`Role ${role}`);
-  // The role root may do everything, without permissions of its own.
+  // The root role has full access without any explicit permissions.
   const all = { permType: authpb.PermissionType.READWRITE, key: EMPTY, rangeEnd: Uint8Array.of(0) };
   const shown = role === "root" && permissions.length === 0 ? [all] : permissions;
   for (const [title, type] of [
@@ -66,7 +66,10 @@ export function rangeText(range: {
   );
 }
 
-/** The key where a range begins; nothing where it begins with the first key there can be. */
+/**
+ * Returns the range's start key for display, or an empty key if the range covers the whole
+ * keyspace.
+ */
 export function shownKey({ key, rangeEnd }: { key: Uint8Array; rangeEnd: Uint8Array }): Uint8Array {
   return key.length === 1 && key[0] === 0 && isOpen(rangeEnd) ? EMPTY : key;
 }

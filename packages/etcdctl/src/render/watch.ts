@@ -1,4 +1,4 @@
-/** One response of a watch. Its json has Go's own field names, all of them always present. */
+/** Renders one watch response. The JSON uses Go's field names and always includes every field. */
 
 import { jsonMessage, jsonString, type Rendering } from "@kvorum/command-line";
 import { mvccpb, etcdserverpb as pb } from "@kvorum/proto";
@@ -33,7 +33,7 @@ export function watchRendering(response: pb.WatchResponse, options: KvOptions): 
       );
       return `{"Header":${header},"Events":[${events.join(",")}],"CompactRevision":${response.compactRevision},"Canceled":${response.canceled},"Created":${response.created},"CancelReason":${jsonString(response.cancelReason)}}`;
     },
-    // The message that etcdctl builds anew: without watch id, reason and fragment mark.
+    // Go's etcdctl rebuilds the message without the watch ID, cancel reason and fragment flag.
     protobuf: () =>
       pb.encodeWatchResponse({
         header: response.header,

@@ -1,11 +1,11 @@
 /**
- * Runs the recorded command lines of etcd 3.7.1 against a member and compares what they print.
+ * Replays the command lines recorded with etcd 3.7.1 against a member and compares the output.
  *
- * The recordings are shell lines that run `etcdctl`; here that name is a small script which adds
- * the member's endpoint unless the line names endpoints itself. Lines without any shell syntax run
- * inside this process, which is twenty times faster. What varies from run to run
- * (durations, times and places in log lines, lease ids that no line captured) is made equal on
- * both sides before comparing. Not here: starting members (member-process.ts).
+ * The recordings are shell commands that run `etcdctl`. Here `etcdctl` is a wrapper script that
+ * adds the member's endpoint unless the command specifies its own endpoints. Commands without shell
+ * syntax run in-process, which is twenty times faster. Values that vary between runs (durations,
+ * timestamps and source locations in log lines, uncaptured lease IDs) are normalized on both sides
+ * before the comparison. Members are started by member-process.ts.
  */
 
 import { spawn } from "node:child_process";
@@ -30,13 +30,13 @@ export interface GoldenLine {
   readonly scenario: string;
   readonly cmd: string;
   readonly stdin?: string;
-  /** Null: not to be compared word for word. */
+  /** Expected stdout, or null if it is not compared. */
   readonly stdout?: string | null;
   readonly stderr?: string | null;
   readonly exit?: number;
-  /** False: run it for its effect; its result was left out. */
+  /** If false, the result was not recorded and the command runs only for its side effects. */
   readonly recorded?: boolean;
-  /** Real programs do not repeat this result. */
+  /** Whether the result is nondeterministic, even with the real binaries. */
   readonly unstable?: boolean;
 }
 
@@ -49,40 +49,44 @@ export interface Printed {
 export interface GoldenOutcome {
   readonly line: GoldenLine;
   readonly result: "equal" | "different" | "not compared";
-  /** After normalising. */
+  /** The expected output after normalization. */
   readonly expected: Printed | null;
   readonly actual: Printed;
 }
 
 /**
- * Recorded lines end endless commands with `timeout`. Those whose output is known end as soon as
- * they have printed it; this is how long they may take on a machine that is busy.
+ * Time limit for a recorded `timeout` command whose output is known, sized for a busy host. The
+ * command is killed as soon as it has printed that output.
  */
 const OUTPUT_LIMIT_SECONDS = 40;
-/** Lines that print nothing, or whose output does not count, run only this long. */
+/** Run time for commands that print nothing or whose output is ignored. */
 const SILENT_SECONDS = 0.8;
-/** Lines that print when they are ended. */
+/** Run time for piped commands, which print only when they are terminated. */
 const PIPED_SECONDS = 3;
-/** How long a line that has printed what it should may go on to print more. */
+/** How long to wait for extra output after a command has printed the expected output. */
 const EXCESS_MS = 150;
-/** What `timeout` exits with when it ended the command. */
+/** The exit code of `timeout` when it has killed the command. */
 const TIMED_OUT_EXIT = 124;
-/** A line that runs longer than this is ended: only one recorded line never ends by itself. */
+/**
+ * Hard time limit after which a command is killed. Only one recorded command never exits by itself.
+ */
 const LINE_LIMIT_MS = 60_000;
 /**
- * A busy machine may take longer than etcdctl waits by default, above all for a login, whose password
- * is costly to check.
+ * Longer timeouts for a busy host, where etcdctl's defaults may be too short. This mainly affects
+ * logins, because password checks are expensive.
  */
 const PATIENT = { ETCDCTL_DIAL_TIMEOUT: "50s", ETCDCTL_COMMAND_TIMEOUT: "50s" } as const;
-/** How much longer a line may wait that names its own timeouts, when they were too short for it. */
+/** Factor by which a command's explicit timeouts are multiplied when it is retried. */
 const LONGER_TIMEOUTS = 20;
-/** A member that hangs must not cost the limit for each of a hundred lines. */
+/**
+ * Abort after this many hung commands, so that a hung member does not make every command time out.
+ */
 const MAX_UNENDED_LINES = 3;
 
-/** The repository's root, from wherever this file was built to. */
+/** The repository root, resolved relative to the compiled file. */
 export const repositoryRoot = join(dirname(fileURLToPath(import.meta.url)), "../../../..");
 
-/** The recorded lines, or null where the recordings are not at hand. */
+/** Returns the recorded lines, or null if the recordings are not available. */
 export function loadGoldenLines(): readonly GoldenLine[] | null {
   const path = join(repositoryRoot, "../shared/golden/etcdctl-3.7.1.jsonl");
   if (!existsSync(path)) return null;
@@ -95,8 +99,8 @@ export function loadGoldenLines(): readonly GoldenLine[] | null {
 /**
  * Runs the lines in order, in a fresh directory, against one member.
  *
- * @param endpoint - `host:port`, which stands where the recording has 127.0.0.1:2379
- * @param etcdctl - the program and its first arguments
+ * @param endpoint - the `host:port` that replaces 127.0.0.1:2379 in the recording
+ * @param etcdctl - the executable and its leading arguments
  */
 export async function runGoldenLines(options: {
   lines: readonly GoldenLine[];
@@ -128,7 +132,7 @@ export async function runGoldenLines(options: {
   return outcomes;
 }
 
-/** For a failed comparison: the line and both sides. */
+/** Formats a failed comparison: the command, and its expected and actual output. */
 export function describeOutcome(outcome: GoldenOutcome): string {
   const { line, expected, actual } = outcome;
   return [
@@ -141,10 +145,10 @@ export function describeOutcome(outcome: GoldenOutcome): string {
 interface RunContext {
   readonly programs: string;
   readonly work: string;
-  /** Placeholder, such as `L1`, to the lease id in hexadecimal. */
+  /** Maps placeholders such as `L1` to hexadecimal lease IDs. */
   readonly leases: Map<string, string>;
   readonly endpoint: string;
-  /** Where nobody listens: stands where the recording has port 1. */
+  /** An endpoint with no listener. Replaces port 1 in the recording. */
   readonly closedEndpoint: string;
 }
 
@@ -153,7 +157,7 @@ const CLOSED = "127.0.0.1:1";
 async function runLine(line: GoldenLine, context: RunContext): Promise<GoldenOutcome> {
   const outcome = await runLineOnce(line, context, { pipedSeconds: PIPED_SECONDS, patience: 1 });
   const isHurried = /^timeout \d+ .*\||-timeout=\d/.test(line.cmd);
-  // On a busy machine the command may have been ended before it had done its work.
+  // On a busy host the command may have timed out too early, so retry with longer timeouts.
   return isHurried && outcome.result === "different"
     ? await runLineOnce(line, context, {
         pipedSeconds: OUTPUT_LIMIT_SECONDS,
@@ -184,7 +188,7 @@ async function runLineOnce(
     .replace(/^((?:\S+=\S+ )?)timeout \d+ /, `$1timeout ${seconds} `)
     .replace(/(?<=-timeout=)\d+(?=m?s)/g, (time) => String(Number(time) * patience));
   const words = plainWords(command);
-  // That flag prints all settings.
+  // --debug prints all settings, so the timeouts must not be overridden.
   const env = command.includes("--debug") ? {} : PATIENT;
   const raw =
     words === null
@@ -232,11 +236,11 @@ function normalise(text: string, context: RunContext): string {
     .replaceAll(context.endpoint, "127.0.0.1:2379")
     .replaceAll(context.closedEndpoint, CLOSED)
     .replaceAll(`localhost${port}`, "localhost:2379")
-    // The same in a dump of bytes.
+    // Apply the same replacement to hex dumps.
     .replaceAll(hexDump(`localhost${port}`), hexDump("localhost:2379"));
   const lines = withEndpoint.split("\n").map((line) => normaliseLine(line, context.leases));
   const joined = lines.join("\n");
-  // The width of such a table depends on how long a duration happens to be.
+  // The column widths of this table depend on the length of the printed durations.
   return /│ +TOOK/.test(joined)
     ? joined.replace(/ +│/g, " │").replace(/─+/g, "─").replace(/│ +/g, "│ ")
     : joined;
@@ -259,7 +263,7 @@ function normaliseLine(line: string, leases: ReadonlyMap<string, string>): strin
     );
 }
 
-/** Keeps of a log line what does not name a moment, a place or a connection. */
+/** Removes timestamps, source locations and connection details from a log line. */
 function normaliseLogLine(line: string): string {
   const {
     ts: _ts,
@@ -276,8 +280,9 @@ function normaliseLogLine(line: string): string {
 }
 
 /**
- * The words after `etcdctl` of a line that is nothing but words; null for any other, and for one
- * that names files, since those are in the line's own directory.
+ * Returns the arguments after `etcdctl` if the command uses no shell syntax. Returns null
+ * otherwise, and also for commands that refer to files, because their paths are relative to the
+ * working directory.
  */
 function plainWords(command: string): readonly string[] | null {
   if (!command.startsWith("etcdctl") || command.startsWith("etcdctl snapshot")) return null;
@@ -341,7 +346,7 @@ function runShell(
         PATH: `${options.programs}:${process.env["PATH"] ?? ""}`,
       },
       stdio: ["pipe", "pipe", "pipe"],
-      // A group of its own, so that a line that hangs can be ended with all that it started.
+      // Use a separate process group, so that a hung command can be killed along with its children.
       detached: true,
     });
     let isEnded = false;
@@ -360,7 +365,7 @@ function runShell(
       setTimeout(end, EXCESS_MS);
     });
     child.stderr.on("data", (chunk: Buffer) => stderr.push(chunk));
-    child.stdin.on("error", () => {}); // The line may end without reading its input.
+    child.stdin.on("error", () => {}); // The command may exit without reading its input.
     child.stdin.end(stdin);
     child.on("error", reject);
     child.on("close", (code) => {

@@ -1,4 +1,4 @@
-/** Starts one member as a process of its own, for tests, on free ports and in a fresh directory. */
+/** Starts a test member as a child process, on free ports and in a fresh directory. */
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
@@ -19,21 +19,21 @@ export interface MemberProcess {
   stop(): Promise<void>;
 }
 
-/** The program of Debian's etcd, or null if there is none on this machine. */
+/** Returns the command for Debian's etcd, or null if it is not installed. */
 export function goEtcdCommand(): readonly string[] | null {
   const found = spawnSync("etcd", ["--version"], { stdio: "ignore" });
   return found.error === undefined && found.status === 0 ? ["etcd"] : null;
 }
 
-/** Our own member, or null while it is not built. */
+/** Returns the command for Kvorum's server, or null if it has not been built. */
 export function kvorumCommand(): readonly string[] | null {
   const main = join(repositoryRoot, "packages/etcd/dist/main.js");
   return existsSync(main) ? [process.execPath, main] : null;
 }
 
 /**
- * A one-member cluster with the ids of the recordings: those follow from the advertised peer URL.
- * Nobody connects to that URL, since there is no other member.
+ * Starts a single-member cluster with the same IDs as in the recordings. The IDs are derived from
+ * the advertised peer URL, which is never dialed because there are no other members.
  */
 export async function startMember(
   command: readonly string[],
@@ -43,7 +43,7 @@ export async function startMember(
     try {
       return await startOnce(command, flags);
     } catch (error) {
-      // Someone else may have taken a port between the look and the start.
+      // Another process may have taken a port between the check and the start.
       if (attempt === START_ATTEMPTS || !/address already in use/.test(String(error))) throw error;
     }
   }
@@ -95,7 +95,7 @@ async function stopProcess(child: ChildProcess): Promise<void> {
   await ended;
 }
 
-/** Waits until the port accepts and the first request is answered, which takes a leader. */
+/** Waits until the member reports that it is healthy, which requires a leader. */
 async function untilReady(child: ChildProcess, port: number): Promise<void> {
   const limitMs = performance.now() + START_LIMIT_MS;
   while (performance.now() < limitMs) {
@@ -115,7 +115,10 @@ async function isHealthy(port: number): Promise<boolean> {
   }
 }
 
-/** Two free ports; the first has four digits like 2379, so that tables come out as wide. */
+/**
+ * Returns two free ports. The first has four digits, like 2379, so that table widths match the
+ * recordings.
+ */
 async function freePorts(): Promise<readonly [number, number]> {
   for (;;) {
     const clientPort = 2400 + randomInt(7600);

@@ -1,4 +1,4 @@
-/** A member inside of the test's process that answers what a test tells it to. */
+/** An in-process fake member whose responses are scripted by the test. */
 
 import { createServer, type Server } from "node:net";
 import { GrpcRoutes, Http2Server, type UnaryCall } from "@kvorum/http2";
@@ -17,7 +17,7 @@ export class ScriptedMember {
     this.#listener = listener;
   }
 
-  /** @param answers - by path, such as `/etcdserverpb.KV/Put` */
+  /** @param responses - handlers by method path, such as `/etcdserverpb.KV/Put` */
   static async start(responses: { readonly [path: string]: Responder }): Promise<ScriptedMember> {
     const routes = new GrpcRoutes();
     for (const [path, respond] of Object.entries(responses)) {

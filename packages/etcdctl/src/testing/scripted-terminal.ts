@@ -1,4 +1,4 @@
-/** A terminal for tests: fixed input and environment, everything written is kept. */
+/** A test terminal with fixed input and environment that records all output. */
 
 import { bytesToText, concatBytes, utf8ToBytes } from "@kvorum/base";
 import type { ChildResult, Terminal } from "@kvorum/command-line";
@@ -84,7 +84,10 @@ export class ScriptedTerminal implements Terminal {
     return () => this.#onInterrupt.delete(callback);
   }
 
-  /** As Ctrl-C does. False: it would have ended the program. */
+  /**
+   * Simulates Ctrl-C. Returns false if there is no handler, in which case a real process would have
+   * exited.
+   */
   interrupt(): boolean {
     const callbacks = [...this.#onInterrupt];
     for (const callback of callbacks) callback("SIGINT");

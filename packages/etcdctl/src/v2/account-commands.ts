@@ -37,7 +37,7 @@ export const userGet: Run = async (call) => {
   const response = await send(call, { method: "GET", path: itemPath(USERS, user) });
   const { roles = [] } = JSON.parse(response.body) as { roles?: readonly Role[] };
   const names = roles.map(({ role }) => role);
-  // As many blanks more as there are roles: scripts split at blanks.
+  // Pad with one extra space per role. Scripts split this line on spaces.
   return done(call, `User: ${user}\nRoles: ${" ".repeat(names.length)}${names.join(" ")}`);
 };
 
@@ -60,7 +60,7 @@ export const userRemove: Run = async (call) => {
 export const userPassword: Run = async (call) => {
   const user = onlyArgument(call, "Please provide a username");
   await synchronise(call.session, call.globals);
-  // Setting the password of somebody who is not there would make a user.
+  // Check that the user exists, because setting the password of an unknown user would create it.
   const known = await ask(call, { method: "GET", path: itemPath(USERS, user) });
   if (known.status === 404 && known.body.includes(`User ${user} does not exist`)) {
     throw plainFailure(`auth: User ${user} does not exist.`);
@@ -154,7 +154,7 @@ function permissionChange(kind: "grant" | "revoke"): Run {
 export const roleGrant: Run = permissionChange("grant");
 export const roleRevoke: Run = permissionChange("revoke");
 
-// The switch -------------------------------------------------------------------------------------
+// Enabling and disabling auth --------------------------------------------------------------------
 
 function authSwitch(method: "PUT" | "DELETE", text: string): Run {
   return async (call) => {
@@ -168,7 +168,7 @@ function authSwitch(method: "PUT" | "DELETE", text: string): Run {
 export const authEnable: Run = authSwitch("PUT", "Authentication Enabled");
 export const authDisable: Run = authSwitch("DELETE", "Authentication Disabled");
 
-// Parts ------------------------------------------------------------------------------------------
+// Helpers ----------------------------------------------------------------------------------------
 
 function onlyArgument({ args }: Call, problem: string): string {
   if (args.length !== 1) throw plainFailure(problem);
@@ -193,7 +193,7 @@ async function ask({ session }: Call, request: HttpRequest): Promise<HttpRespons
   }
 }
 
-/** @throws Failure with the server's message for everything but success. */
+/** @throws Failure with the server's message if the response is not a success. */
 async function send(call: Call, request: HttpRequest): Promise<HttpResponse> {
   const response = await ask(call, request);
   if (response.status < 300) return response;
@@ -201,7 +201,7 @@ async function send(call: Call, request: HttpRequest): Promise<HttpResponse> {
   try {
     ({ message } = JSON.parse(response.body) as { message: unknown });
   } catch {
-    // Not an answer of etcd: its status says more.
+    // Not an etcd response. Report the status code instead.
   }
   throw plainFailure(
     typeof message === "string" ? message : `unexpected status code ${response.status}`,

@@ -1,4 +1,4 @@
-/** `backup`: a copy of a member's data for a new cluster. docs/spec/etcdctl-v2.md 9. */
+/** `backup`: copies a member's data to seed a new cluster. docs/spec/etcdctl-v2.md 9. */
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -44,7 +44,7 @@ export const backup: Run = async ({ options, session }) => {
   return ExitCode.Success;
 };
 
-/** Null where there is no such directory. */
+/** Lists a directory. Returns null if it does not exist. */
 function filesIn(path: string): readonly string[] | null {
   try {
     return readdirSync(path);
@@ -58,7 +58,7 @@ function failure(terminal: Terminal, text: string): Failure {
   return new Failure(ExitCode.BadArguments, logLine(terminal, text));
 }
 
-/** This command alone prints them. */
+/** Formats a timestamped log line. Only `backup` prints such lines. */
 function logLine(terminal: Terminal, text: string): string {
   const time = new Date(terminal.wallMs()).toISOString().replace("T", " ").replace("Z", "000");
   return `${time} I | ${text}\n`;

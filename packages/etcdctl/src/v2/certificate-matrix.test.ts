@@ -8,7 +8,7 @@ import {
 } from "@kvorum/net/testing";
 import { runWords } from "../testing/scripted-terminal.ts";
 
-test("etcdctl v2 gives each case of the certificate matrix Go's verdict", (t) =>
+test("etcdctl v2 accepts or rejects each case of the certificate matrix as Go does", (t) =>
   assertVerdicts(
     buildMatrix(),
     (one) => kvorumAccepts(one, "server"),

@@ -1,14 +1,14 @@
 /**
- * Which command lines are for the v2 API. Kept apart and small: every start of the program asks.
+ * Detects v2 command lines. This is a separate, small module because it is loaded on every startup.
  */
 
-/** Commands that the v3 tool does not have: they need no ETCDCTL_API=2. */
+/** Commands that exist only in the v2 tool and therefore do not need ETCDCTL_API=2. */
 const ownNames: ReadonlySet<string> = new Set([
   ...["set", "setdir", "mk", "mkdir", "update", "updatedir", "rm", "rmdir", "ls"],
   ...["exec-watch", "cluster-health", "backup", "import"],
 ]);
 
-/** Options in front of the command that take the next word as their value. */
+/** Global options that take the next argument as their value. */
 const valueOptions: ReadonlySet<string> = new Set([
   ...["output", "o", "endpoints", "endpoint", "peers", "C", "discovery-srv", "D", "cert-file"],
   ...["key-file", "ca-file", "username", "u", "timeout", "total-timeout", "cert", "key", "cacert"],

@@ -1,4 +1,4 @@
-/** All commands and options of the tool for the v2 API. */
+/** All commands and options of the v2 etcdctl. */
 
 import type { Run, V2Command } from "./command.ts";
 import type { OptionSpec } from "./options.ts";
@@ -66,7 +66,7 @@ const quorum: OptionSpec = {
   kind: "flag",
   help: "use a quorum read",
 };
-/** Of releases before 2.0, where it meant what --quorum does. */
+/** The name of --quorum in releases before 2.0. */
 const consistent: OptionSpec = {
   name: "consistent",
   kind: "flag",

@@ -1,28 +1,34 @@
-/** What a command of the tool for the v2 API is made of. */
+/** Types that define a v2 etcdctl command. */
 
 import type { OptionSpec, Options } from "./options.ts";
 import type { Session } from "./session.ts";
 
 export interface Call {
   readonly session: Session;
-  /** Of the tool itself. */
+  /** The global options. */
   readonly globals: Options;
   readonly options: Options;
   readonly args: readonly string[];
 }
 
-/** Gives the exit code. @throws Failure. */
+/**
+ * Runs a command and returns its exit code.
+ * @throws Failure
+ */
 export type Run = (call: Call) => Promise<number>;
 
 export interface V2Command {
   readonly name: string;
   readonly help: string;
-  /** What follows the name and the options. */
+  /** The positional arguments shown in the usage line. */
   readonly usage?: string;
   readonly options?: readonly OptionSpec[];
-  /** Absent for a group. */
+  /** Loads the implementation. Absent for a command group. */
   readonly load?: () => Promise<Run>;
   readonly subcommands?: readonly V2Command[];
-  /** Options end with the first plain word: what follows belongs to another program. */
+  /**
+   * If true, option parsing stops at the first positional argument, because the rest is another
+   * program's command line.
+   */
   readonly hasInnerCommand?: boolean;
 }

@@ -1,6 +1,6 @@
 /**
- * Command lines of the v2 API, run by this tool and by Debian's etcdctl 3.4, against our member and
- * Debian's: outputs and exit codes are the same, byte for byte.
+ * Runs v2 command lines with Kvorum's etcdctl and Debian's etcdctl 3.4, each against both servers.
+ * Output and exit codes must match byte for byte.
  */
 
 import assert from "node:assert/strict";
@@ -15,7 +15,9 @@ import {
 import { ScriptedTerminal } from "../testing/scripted-terminal.ts";
 import { runV2 } from "./run.ts";
 
-/** One line each; words are apart by blanks, `_` in a value is one. */
+/**
+ * One command per line. Arguments are separated by spaces, and `_` in a value stands for a space.
+ */
 const LINES = `
 set /a/b one
 get /a/b
@@ -210,7 +212,10 @@ function runDebian(endpoint: string, words: readonly string[]): Promise<Result> 
   });
 }
 
-/** Indexes as distances from the first one; what depends on the clock, and help, left out. */
+/**
+ * Normalizes a result: makes indexes relative to `base`, and removes help text and time-dependent
+ * values.
+ */
 function comparable({ exit, stdout, stderr }: Result, base: number): string {
   const relative = (_all: string, before: string, index: string): string =>
     `${before}${index === "0" ? 0 : Number(index) - base}`;
@@ -232,7 +237,7 @@ async function baseOf({ endpoint }: MemberProcess): Promise<number> {
     const response = await fetch(`http://${endpoint}/v2/keys/`);
     return Number(response.headers.get("x-etcd-index"));
   };
-  // A start is over when its own changes are.
+  // Startup is complete once the index stops changing.
   for (let before = -1; ; ) {
     const index = await read();
     if (index === before) return index;
@@ -243,7 +248,7 @@ async function baseOf({ endpoint }: MemberProcess): Promise<number> {
 
 const go = goEtcdCommand();
 
-test(`${LINES.length} command lines of the v2 API give what Debian's tool and member give`, {
+test(`${LINES.length} v2 command lines produce the same results as Debian's etcdctl and etcd`, {
   skip: go === null ? "not on PATH: etcd" : false,
   timeout: 240_000,
 }, async () => {

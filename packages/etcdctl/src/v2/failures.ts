@@ -1,4 +1,4 @@
-/** How a command line of the tool for the v2 API ends. docs/spec/etcdctl-v2.md 3. */
+/** Exit codes and errors of the v2 etcdctl. docs/spec/etcdctl-v2.md 3. */
 
 export const ExitCode = {
   Success: 0,
@@ -8,7 +8,9 @@ export const ExitCode = {
   ClusterNotHealthy: 5,
 } as const;
 
-/** Ends the program: the text on stderr, as it is, then the code. */
+/**
+ * A fatal error. Its message is written to stderr verbatim, and the process exits with `exitCode`.
+ */
 export class Failure extends Error {
   override readonly name = "Failure";
   readonly exitCode: number;
@@ -19,12 +21,12 @@ export class Failure extends Error {
   }
 }
 
-/** An error of a command for keys: `Error: ` and another blank. */
+/** Creates the error for a key command, prefixed with `Error: ` and an extra space. */
 export function keyFailure(exitCode: number, text: string): Failure {
   return new Failure(exitCode, `Error:  ${text}\n`);
 }
 
-/** An error of all other commands: the bare text. */
+/** Creates the error for a non-key command, which has no prefix. */
 export function plainFailure(text: string): Failure {
   return new Failure(ExitCode.BadArguments, `${text}\n`);
 }

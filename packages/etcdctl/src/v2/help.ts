@@ -1,4 +1,4 @@
-/** Help for the tool, a group and a command. */
+/** Help text for the v2 tool, its command groups and its commands. */
 
 import type { V2Command } from "./command.ts";
 import { globalOptions } from "./command-table.ts";
@@ -13,7 +13,7 @@ export function toolHelp(commands: readonly V2Command[]): string {
   );
 }
 
-/** @param path - the names that lead to the command, itself included. */
+/** @param path - the full command name, including its parent groups. */
 export function commandHelp(command: V2Command, path: string): string {
   const { help, usage = "", options = [], subcommands } = command;
   const title = `NAME:\n   etcdctl ${path} - ${help}\n\n`;

@@ -25,14 +25,14 @@ export interface HttpResponse {
 export interface HttpClientOptions {
   readonly endpoints: readonly string[];
   readonly tls: () => TlsSettings;
-  /** Null: anonymous. */
+  /** Basic authentication credentials, or null for anonymous requests. */
   readonly credentials: { readonly name: string; readonly password: string } | null;
-  /** From the start of a request until its response headers arrive. */
+  /** Timeout from the start of a request until its response headers arrive. */
   readonly headerTimeoutMs: number;
-  /** Unix milliseconds; null: none. */
+  /** Overall deadline in Unix milliseconds, or null for none. */
   readonly deadlineMs: number | null;
   readonly now: () => number;
-  /** Receives each request as a curl command; null: disabled. */
+  /** Receives each request as a curl command. Null disables debug output. */
   readonly debug: ((line: string) => void) | null;
 }
 
@@ -68,7 +68,7 @@ const MAX_TIMER_MS = 2 ** 31 - 1;
 
 export class HttpClient {
   #options: HttpClientOptions;
-  /** The member that responded last. */
+  /** Index of the member that responded last, which is tried first. */
   #first = 0;
   #transport: Transport;
 
@@ -177,7 +177,7 @@ const problems: { readonly [code: string]: string } = {
   ETIMEDOUT: "i/o timeout",
 };
 
-/** Go's message for the error, if Go has one. */
+/** Returns Go's message for a connection error, if Go has an equivalent. */
 function connectProblem(error: Error, url: string): string {
   const first = error instanceof AggregateError ? (error.errors[0] as Error) : error;
   const { code, address, port } = first as NodeJS.ErrnoException & {

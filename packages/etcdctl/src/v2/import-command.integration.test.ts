@@ -1,4 +1,4 @@
-/** `import` of a snapshot of etcd 0.4 into a member of ours. */
+/** Tests `import` of an etcd 0.4 snapshot into a Kvorum member. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -15,7 +15,7 @@ const directory = (Children: object): object => ({ Value: "", ExpireTime: NEVER,
 
 const MANY = 500;
 
-test("import copies keys, values and times to live", { timeout: 120_000 }, async () => {
+test("import copies keys, values and TTLs", { timeout: 120_000 }, async () => {
   const folder = mkdtempSync(join(tmpdir(), "kvorum-import-"));
   const file = join(folder, "backup.snap");
   const many = Array.from({ length: MANY }, (_, i) => [`k${i}`, key(`value ${i}`)] as const);
@@ -30,7 +30,7 @@ test("import copies keys, values and times to live", { timeout: 120_000 }, async
   writeFileSync(file, JSON.stringify({ Root, CurrentIndex: 9 }));
   const member = await startMember(kvorumCommand()!);
   const run = async (...words: string[]) => {
-    // Its clock stands at the epoch.
+    // The terminal's clock is at the Unix epoch.
     const terminal = new ScriptedTerminal();
     const exit = await runV2(["--endpoints", `http://${member.endpoint}`, ...words], terminal);
     return { exit, stdout: terminal.stdout, stderr: terminal.stderr };
@@ -85,7 +85,7 @@ test("import copies keys, values and times to live", { timeout: 120_000 }, async
   }
 });
 
-test("import says why a file cannot be used", async () => {
+test("import reports why a file cannot be used", async () => {
   const run = async (...words: string[]) => {
     const terminal = new ScriptedTerminal();
     const exit = await runV2(["import", ...words], terminal);

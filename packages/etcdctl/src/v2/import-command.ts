@@ -1,4 +1,7 @@
-/** `import`: the keys of an etcd 0.4 cluster for this one. docs/spec/etcdctl-v2.md 10. */
+/**
+ * `import`: copies the keys from an etcd 0.4 snapshot into this cluster. docs/spec/etcdctl-v2.md
+ * 10.
+ */
 
 import { readFileSync } from "node:fs";
 import type { Terminal } from "@kvorum/command-line";
@@ -9,7 +12,7 @@ import { OldSnapshot, SnapshotError, type SnapshotNode } from "./old-snapshot.ts
 import { parseResponse } from "./response.ts";
 import { synchronise } from "./session.ts";
 
-/** Keys that would end during the move, or soon after it, live this long. */
+/** Minimum TTL for imported keys, so that they do not expire during the import or soon after it. */
 const SHORTEST_TTL_SECONDS = 300;
 
 export const importSnapshot: Run = async (call) => {
@@ -37,7 +40,7 @@ export const importSnapshot: Run = async (call) => {
   return ExitCode.Success;
 };
 
-/** Null: refused, and the reason is on stdout. */
+/** Opens the snapshot. On failure, prints the reason to stdout and returns null. */
 function open(path: string, terminal: Terminal): OldSnapshot | null {
   if (path === "") {
     terminal.writeOut("no snapshot file provided (use --snap)\n");
@@ -63,7 +66,7 @@ function* nodesOf(snapshot: OldSnapshot, paths: readonly string[]): Generator<Sn
   for (const path of paths) yield* snapshot.walk(path);
 }
 
-/** Several clients that take their keys from one walk. */
+/** Copies keys with several concurrent clients that share one traversal of the snapshot. */
 class Copying {
   keysCount = 0;
   readonly #call: Call;
@@ -74,7 +77,10 @@ class Copying {
     this.#nodes = nodes;
   }
 
-  /** One client; all end with the first failure. @throws Failure. */
+  /**
+   * Runs one client. The first failure stops all clients.
+   * @throws Failure
+   */
   async run(): Promise<void> {
     const { terminal } = this.#call.session;
     try {

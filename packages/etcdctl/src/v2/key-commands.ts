@@ -63,7 +63,9 @@ export const update: Run = (call) =>
     form: { ...ttlOf(call), value: givenValue(call) },
   });
 
-/** @param existence - whether the directory must be there, or must not; null: either. */
+/**
+ * @param existence - whether the directory must already exist or must not exist; null allows both.
+ */
 function directoryCommand(existence: "true" | "false" | null): Run {
   return (call) =>
     change(call, keyOf(call), {
@@ -99,7 +101,7 @@ export const rmdir: Run = (call) =>
     query: { dir: "true", recursive: "false" },
   });
 
-// Parts ------------------------------------------------------------------------------------------
+// Helpers ----------------------------------------------------------------------------------------
 
 interface Change {
   readonly method: "PUT" | "POST" | "DELETE";
@@ -163,7 +165,7 @@ async function send(
   }
 }
 
-/** `/v2/keys/...`, each part escaped. */
+/** Returns the `/v2/keys/...` path for a key, with each segment URL-encoded. */
 export function keyPath(key: string): string {
   const parts = key.replace(/^\/+/, "").split("/");
   return `/v2/keys/${parts.map(encodeURIComponent).join("/")}`;
@@ -174,7 +176,7 @@ function keyOf({ args }: Call): string {
   return args[0]!;
 }
 
-/** The second word, or else everything that stdin holds. */
+/** Returns the second argument, or all of stdin if there is none. */
 function givenValue({ args, session }: Call): string {
   if (args.length > 1) return args[1]!;
   const input = session.terminal.readInput();

@@ -202,14 +202,17 @@ async function send(
   }
 }
 
-/** @param told - statuses whose message is shown; of others, the status. */
+/**
+ * @param reported - statuses for which the server's message is shown. Otherwise the status code is
+ *   shown.
+ */
 export function refusal(response: HttpResponse, reported: readonly number[]): Failure {
   if (reported.includes(response.status)) {
     try {
       const { message } = JSON.parse(response.body) as { message: unknown };
       if (typeof message === "string") return plainFailure(message);
     } catch {
-      // Not an answer of etcd: its status says more.
+      // Not an etcd response. Report the status code instead.
     }
   }
   return plainFailure(`unexpected status code ${response.status}`);

@@ -22,7 +22,7 @@ const walked = (snapshot: OldSnapshot, path: string): string[] =>
     node.kind === "directory" ? node.path : `${node.path}=${node.value}`,
   );
 
-test("an old snapshot gives its keys in order, hidden ones only where they are asked for", () => {
+test("OldSnapshot yields keys in order, and hidden keys only on request", () => {
   const snapshot = new OldSnapshot(bytes(TREE));
   assert.equal(snapshot.index, 42);
   assert.deepEqual(walked(snapshot, "/"), ["/", "/empty", "/foo", "/foo/a=größe", "/foo/b=<2>"]);
@@ -35,7 +35,7 @@ test("an old snapshot gives its keys in order, hidden ones only where they are a
   assert.equal(snapshot.missingPart("/constructor"), "/constructor");
 });
 
-test("the file of an old member's data directory is checked and opened", () => {
+test("OldSnapshot verifies the checksum of a data directory file and opens it", () => {
   const state = Buffer.from(TREE).toString("base64");
   const content = JSON.stringify({ state, lastIndex: 1, lastTerm: 0, peers: [], path: "" });
   const checksum = crc32(content).toString(16).padStart(8, "0");
@@ -45,7 +45,7 @@ test("the file of an old member's data directory is checked and opened", () => {
   assert.throws(() => new OldSnapshot(changed), new SnapshotError("bad checksum"));
 });
 
-test("what is no old snapshot is refused with a reason", () => {
+test("OldSnapshot rejects invalid input with a reason", () => {
   for (const text of ["", "{", "null", "[]", "{}", '{"Root":3}', '{"Root":{"Value":"x"}}']) {
     assert.throws(() => new OldSnapshot(bytes(text)), SnapshotError, text);
   }

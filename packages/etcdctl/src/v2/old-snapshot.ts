@@ -1,34 +1,38 @@
 /**
- * The keys in a snapshot of etcd 0.4: what its members answer at `/v2/migration/snapshot`, or a file
- * of their data directory, which has that inside and a checksum in front. docs/spec/etcdctl-v2.md 10.
+ * Reads the keys from an etcd 0.4 snapshot. The input is either a response from
+ * `/v2/migration/snapshot` or a data directory file, which wraps the same content and starts with a
+ * checksum. docs/spec/etcdctl-v2.md 10.
  */
 
 import { crc32 } from "node:zlib";
 
-/** The text says what is wrong with the file. */
+/** Thrown for an invalid snapshot file. The message describes the problem. */
 export class SnapshotError extends Error {
   override readonly name = "SnapshotError";
 }
 
-/** One key, or a directory that the walk enters. */
+/** A key or directory that walk() visits. */
 export type SnapshotNode =
   | { readonly kind: "directory"; readonly path: string }
   | {
       readonly kind: "key";
       readonly path: string;
       readonly value: string;
-      /** Unix milliseconds; null: it stays for ever. */
+      /** Expiration time in Unix milliseconds, or null if the key never expires. */
       readonly expirationMs: number | null;
     };
 
-/** As it is written; directories have children, if none then an empty object. */
+/**
+ * A node as stored in the snapshot. A directory always has `Children`, which may be an empty
+ * object.
+ */
 interface StoredNode {
   readonly Value?: string;
   readonly ExpireTime?: string;
   readonly Children?: { readonly [name: string]: StoredNode } | null;
 }
 
-/** The zero of Go's time. */
+/** Go's zero time. */
 const NO_EXPIRATION = "0001-01-01T00:00:00Z";
 const CHECKSUM_LINE = /^([0-9a-f]{8})\n/;
 const CHECKSUM_LINE_BYTES = 9;
@@ -48,7 +52,7 @@ export class OldSnapshot {
   }
 
   /**
-   * The first part of the path that is missing; null where all are there.
+   * Returns the shortest prefix of `path` that does not exist, or null if the whole path exists.
    */
   missingPart(path: string): string | null {
     let node: StoredNode | undefined = this.#root;
@@ -61,7 +65,7 @@ export class OldSnapshot {
     return null;
   }
 
-  /** Everything at and below the path that is not hidden there, in the order of names. */
+  /** Yields the node at `path` and its non-hidden descendants, sorted by name. */
   *walk(path: string): Generator<SnapshotNode, void> {
     const parts = partsOf(path);
     let top: StoredNode | undefined = this.#root;
@@ -89,7 +93,7 @@ export class OldSnapshot {
   }
 }
 
-/** The JSON text of the tree. */
+/** Extracts the JSON of the key tree from a snapshot file. */
 function treeOf(file: Buffer): string {
   const checksum = CHECKSUM_LINE.exec(file.toString("latin1", 0, CHECKSUM_LINE_BYTES))?.[1];
   if (checksum === undefined) return file.toString("utf8");

@@ -15,7 +15,7 @@ function parse(words: readonly string[], mode: "leading" | "anywhere" = "anywher
   return { options, rest: options.parse(words, mode) };
 }
 
-test("options stand in front of and behind words, with one dash or two", () => {
+test("options may precede or follow positional arguments, with one or two dashes", () => {
   const { options, rest } = parse([
     "-ttl",
     "5",
@@ -32,13 +32,13 @@ test("options stand in front of and behind words, with one dash or two", () => {
   assert.equal(options.milliseconds("timeout"), 2000);
 });
 
-test("what looks like an option behind a word is a word, unless it is known", () => {
+test("an unknown option after a positional argument is treated as positional", () => {
   assert.deepEqual(parse(["/neg", "-5", "--bogus"]).rest, ["/neg", "-5", "--bogus"]);
   assert.deepEqual(parse(["--", "/neg", "--ttl"]).rest, ["/neg", "--ttl"]);
   assert.deepEqual(parse(["-r", "/k", "sh", "-r"], "leading").rest, ["/k", "sh", "-r"]);
 });
 
-test("bad options are told in the words of etcd 2", () => {
+test("invalid options are reported with etcd 2's error messages", () => {
   const cases: readonly (readonly [readonly string[], string])[] = [
     [["--bogus", "/a"], "flag provided but not defined: -bogus"],
     [["--ttl", "x"], 'invalid value "x" for flag -ttl: parse error'],

@@ -1,7 +1,7 @@
 /**
- * Options as the tool for the v2 API takes them: one dash or two, `=value` or the next word. Those
- * of the tool itself stand in front of the command; a command's own may stand anywhere behind it.
- * docs/spec/etcdctl-v2.md 1.
+ * Option parsing for the v2 etcdctl. An option has one or two dashes, and its value is given as
+ * `=value` or as the next argument. Global options precede the command, and a command's options may
+ * appear anywhere after it. docs/spec/etcdctl-v2.md 1.
  */
 
 import { parseDuration, parseInt64, ValueError } from "@kvorum/base";
@@ -10,14 +10,14 @@ export type OptionKind = "flag" | "text" | "texts" | "number" | "duration";
 
 export interface OptionSpec {
   readonly name: string;
-  /** Other names, mostly of one letter. */
+  /** Alternative names, usually a single letter. */
   readonly aliases?: readonly string[];
   readonly kind: OptionKind;
   readonly initial?: string;
   readonly help: string;
 }
 
-/** The text is what the user sees. */
+/** Thrown for an invalid option. The message is shown to the user. */
 export class OptionError extends Error {
   override readonly name = "OptionError";
 }
@@ -55,9 +55,10 @@ export class Options {
   }
 
   /**
-   * Takes the options out of the words and gives the rest.
-   * @param mode - "leading": the first other word ends it; "anywhere": unknown options behind one
-   * are taken for plain words. @throws OptionError.
+   * Parses the options in `words` and returns the remaining arguments.
+   * @param mode - "leading" stops at the first positional argument. "anywhere" continues past it
+   *   and treats later unknown options as positional arguments.
+   * @throws OptionError
    */
   parse(words: readonly string[], mode: "leading" | "anywhere"): readonly string[] {
     const rest: string[] = [];

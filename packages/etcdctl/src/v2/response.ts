@@ -1,4 +1,4 @@
-/** Answers of `/v2/keys`, and how they are printed. docs/spec/etcdctl-v2.md 4. */
+/** Parses and prints `/v2/keys` responses. docs/spec/etcdctl-v2.md 4. */
 
 import { jsonString, type Terminal } from "@kvorum/command-line";
 import { ExitCode, keyFailure } from "./failures.ts";
@@ -19,11 +19,11 @@ export interface KeyResponse {
   readonly action: string;
   readonly node: KeyNode;
   readonly prevNode?: KeyNode;
-  /** The store's index, from the answer's head. */
+  /** The store's index, from the X-Etcd-Index response header. */
   readonly index: string;
 }
 
-/** @throws Failure for an error of the server. */
+/** @throws Failure if the server returned an error. */
 export function readResponse(response: HttpResponse): KeyResponse {
   const { body, refusal } = parseResponse(response);
   if (refusal !== null) throw keyFailure(ExitCode.ServerError, refusal);
@@ -31,7 +31,9 @@ export function readResponse(response: HttpResponse): KeyResponse {
   return { ...(body as unknown as KeyResponse), index: typeof index === "string" ? index : "0" };
 }
 
-/** The refusal is the server's error as text, or null. */
+/**
+ * Parses the response body. `refusal` is the server's error message, or null if there is no error.
+ */
 export function parseResponse(response: HttpResponse): { body: object; refusal: string | null } {
   let body: { readonly [name: string]: unknown };
   try {

@@ -1,6 +1,6 @@
 /**
- * One run of the tool for the v2 API, from words to an exit code. It has its own syntax, texts and
- * exit codes: those of etcd 2, which scripts written for it rely on.
+ * Runs the v2 etcdctl on the given arguments and returns an exit code. It uses the syntax, messages
+ * and exit codes of etcd 2, which existing scripts rely on.
  */
 
 import type { Terminal } from "@kvorum/command-line";
@@ -12,7 +12,7 @@ import { commandHelp, toolHelp } from "./help.ts";
 import { OptionError, type OptionSpec, Options } from "./options.ts";
 import { openSession } from "./session.ts";
 
-/** The framework's own code for a name that is none. */
+/** The exit code that etcd 2's CLI framework uses for an unknown command. */
 const UNKNOWN_COMMAND = 3;
 
 const helpOption: OptionSpec = { name: "help", aliases: ["h"], kind: "flag", help: "show help" };
@@ -23,7 +23,7 @@ const versionOption: OptionSpec = {
   help: "print the version",
 };
 
-/** Never throws for what a user can do wrong. */
+/** Runs a v2 command line and returns its exit code. Never throws for user errors. */
 export async function runV2(words: readonly string[], terminal: Terminal): Promise<number> {
   const globals = new Options([...globalOptions, helpOption, versionOption]);
   let rest: readonly string[];

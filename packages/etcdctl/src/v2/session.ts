@@ -1,4 +1,4 @@
-/** What the options in front of a command make: a client for the cluster, and the output format. */
+/** Builds a session (cluster client and output format) from the global options. */
 
 import { findEndpoints } from "@kvorum/client";
 import type { Terminal } from "@kvorum/command-line";
@@ -12,7 +12,10 @@ const DEFAULT_ENDPOINTS = "http://127.0.0.1:2379,http://127.0.0.1:4001";
 export interface Session {
   readonly client: HttpClient;
   readonly terminal: Terminal;
-  /** simple, extended, json; others are told where something would be printed. */
+  /**
+   * `simple`, `extended` or `json`. Other values are not reported as errors until output is
+   * printed.
+   */
   readonly format: string;
 }
 
@@ -35,7 +38,7 @@ export async function openSession(options: Options, terminal: Terminal): Promise
   return { client, terminal, format: options.text("output") };
 }
 
-/** Goes on with the client URLs that the members announce, unless --no-sync is given. */
+/** Switches to the client URLs that the members advertise, unless --no-sync is given. */
 export async function synchronise(session: Session, options: Options): Promise<void> {
   const { client, terminal } = session;
   const isDebugging = options.flag("debug");
@@ -47,7 +50,7 @@ export async function synchronise(session: Session, options: Options): Promise<v
       const response = await client.send({ method: "GET", path: "/v2/members" });
       urls = response.status === 200 ? clientUrlsOf(response.body) : null;
     } catch (error) {
-      // An endpoint that is no URL of a host is told by the command's own request.
+      // An endpoint that is not a valid host URL is reported later, by the command's request.
       const isUrlWrong =
         error instanceof ClusterError && error.errors.every((text) => text.startsWith("http:"));
       if (!isUrlWrong) throw connectionFailure(error, ExitCode.BadConnection);
@@ -66,7 +69,7 @@ export async function synchronise(session: Session, options: Options): Promise<v
   if (isDebugging) terminal.writeError(`Cluster-Endpoints: ${client.endpoints.join(", ")}\n`);
 }
 
-/** Whoever asked a cluster and got no answer. */
+/** Converts the error of a request that got no response from the cluster into a Failure. */
 export function connectionFailure(error: unknown, exitCode: number): Failure {
   if (error instanceof ClusterError) {
     return new Failure(exitCode, `Error:  ${error.message}\n${error.detail}\n`);

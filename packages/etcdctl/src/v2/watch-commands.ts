@@ -43,7 +43,7 @@ export const execWatch: Run = async (call) => {
         ETCD_WATCH_KEY: node.key ?? "",
         ETCD_WATCH_VALUE: node.value ?? "",
       };
-      // Not waited for: the next event starts the next one.
+      // Not awaited: each event starts a new child process.
       void terminal
         .runChild(command as [string, ...string[]], childEnvironment(terminal, added, "added"))
         .then(({ startError }) => {
@@ -53,7 +53,7 @@ export const execWatch: Run = async (call) => {
   });
 };
 
-/** Whatever happens to the key, one long request after the other. */
+/** Yields every event for the key, using consecutive long-poll requests. */
 async function* events({ session, options, globals }: Call, key: string) {
   await synchronise(session, globals);
   const { client } = session;
@@ -73,7 +73,7 @@ async function* events({ session, options, globals }: Call, key: string) {
         path: keyPath(key),
         query: String(query),
       });
-      // A member that stops ends its watches without an event.
+      // A member that shuts down closes its watches without sending an event.
       if (response.status === 200 && response.body.trim() === "") continue;
       event = readResponse(response);
     } catch (error) {
@@ -85,8 +85,9 @@ async function* events({ session, options, globals }: Call, key: string) {
 }
 
 /**
- * The user's interrupt is the normal end. It stays heard until the process is gone: it may come
- * twice, to the process and to its group.
+ * Runs `run` until it finishes or the user interrupts it, which is a normal exit. The handler stays
+ * installed until the process exits, because the signal may arrive twice: once for the process and
+ * once for its group.
  */
 async function untilInterrupted(
   { session }: Call,

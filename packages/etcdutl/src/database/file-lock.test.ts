@@ -38,7 +38,7 @@ function lockedByMember(file: string): number {
   return descriptor;
 }
 
-/** Something happens while the command waits for the first time. */
+/** A terminal that runs a callback the first time the command sleeps. */
 class EventfulTerminal extends CapturedTerminal {
   #onSleep: (() => void) | null;
 
@@ -56,7 +56,7 @@ class EventfulTerminal extends CapturedTerminal {
 
 const timeoutNs = 200_000_000n;
 
-test("lockDatabase() waits for the file that has taken the place of the one it waited for", {
+test("lockDatabase() waits for the new file if the file is replaced while it waits", {
   skip,
 }, async () => {
   const old = lockedByMember(path);
@@ -81,7 +81,7 @@ test("lockDatabase() waits for the file that has taken the place of the one it w
 test("lockDatabase() notices that the file was replaced just before it was locked", {
   skip,
 }, async (t) => {
-  // A `flock` that comes second to a member's rename, once.
+  // A `flock` wrapper that loses the race against a member's rename, once.
   const next = join(root, "next");
   const programs = join(root, "bin");
   const before = process.env["PATH"]!;
@@ -100,7 +100,7 @@ test("lockDatabase() notices that the file was replaced just before it was locke
   lock.release();
 });
 
-test("invalidateReplaced() spoils a file without a name, and no other", { skip }, async () => {
+test("invalidateReplaced() zeroes a file only if it has no links left", { skip }, async () => {
   const terminal = new CapturedTerminal();
   const other = join(root, "other");
   const content = readFileSync(path);

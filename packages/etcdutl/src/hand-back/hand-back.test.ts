@@ -73,11 +73,14 @@ interface Member {
   readonly outputDirectory: string;
 }
 
-/** The directory of a stopped member of ours that has applied the first `applied` entries. */
+/**
+ * Creates the data directory of a stopped Kvorum member that has applied the first `applied`
+ * entries.
+ */
 async function memberWith(options: {
   entries: readonly Content[];
   applied: number;
-  /** As the log has it; all of the entries by default. */
+  /** The commit index in the WAL. Defaults to the last entry. */
   commit?: number;
   change?: (backend: Backend) => void;
 }): Promise<Member> {
@@ -157,7 +160,7 @@ interface Written {
   readonly metadata: etcdserverpb.Metadata;
 }
 
-/** What the output holds, read as a Go member reads it. */
+/** Reads the output directory the way a Go member does. */
 function read(outputDirectory: string, walDirectory?: string): Written {
   const snap = join(outputDirectory, "member", "snap");
   const file = fileSystem.open(join(snap, "db"), "read");
@@ -204,7 +207,7 @@ function contentOf(directory: string): ReadonlyMap<string, string> {
   return content;
 }
 
-test("handBack() writes database, snapshot and log, and leaves the source as it was", async () => {
+test("handBack() writes the database, snapshot and WAL, and leaves the source unchanged", async () => {
   const member = await memberWith({
     entries: [adds(OWN), put("a"), put("b"), put("c")],
     applied: 3,
@@ -239,7 +242,7 @@ test("handBack() writes database, snapshot and log, and leaves the source as it 
   ]);
 });
 
-test("handBack() applies what an older release cannot, and leaves it to one that can", async () => {
+test("handBack() applies pending entries only if the target release cannot apply them", async () => {
   const entries = [adds(OWN), put("a"), publish, put("b"), version37, put("c")];
   const member = await memberWith({ entries, applied: 2, commit: 2 });
   await handBackOf(member, "3.4");
@@ -269,7 +272,7 @@ test("handBack() applies what an older release cannot, and leaves it to one that
   assert.match(written.meta.get("confState")!, /"voters":\[81\]/);
 });
 
-test("handBack() refuses to decide for a cluster what is committed", async () => {
+test("handBack() refuses to apply entries that are not known to be committed", async () => {
   const entries = [adds(OWN), adds(0x52n), put("a"), publish, put("b")];
   const undecided = await memberWith({ entries, applied: 3, commit: 3 });
   await assert.rejects(
@@ -299,7 +302,7 @@ test("handBack() follows configuration changes among the entries that it applies
   assert.deepEqual(tree.removedIds, [0x53n]);
 });
 
-test("handBack() writes the log alone where nothing was applied", async () => {
+test("handBack() writes only the WAL if nothing was applied", async () => {
   const member = await memberWith({ entries: [adds(OWN), put("a")], applied: 0, commit: 1 });
   await handBackOf(member, null);
   const written = read(member.outputDirectory);
@@ -308,7 +311,7 @@ test("handBack() writes the log alone where nothing was applied", async () => {
   assert.deepEqual(written.hardState, { term: TERM, vote: OWN, commit: 1 });
 });
 
-test("handBack() takes out what the release must not find", async () => {
+test("handBack() removes records that the target release does not support", async () => {
   const change = (backend: Backend): void => {
     backend.put("meta", utf8ToBytes("storageVersion"), utf8ToBytes("3.7.0"));
     const downgrade = utf8ToBytes('{"target-version":"3.6.0","enabled":true}');
@@ -332,7 +335,7 @@ test("handBack() takes out what the release must not find", async () => {
   }
 });
 
-test("handBack() gives leases all of their time, which Go members would not give back", async () => {
+test("handBack() resets leases to their full TTL, which Go members would not do", async () => {
   const checkpoint = (ID: bigint) =>
     request({ leaseCheckpoint: { checkpoints: [{ ID, remainingTTL: 5 }] } });
   const member = await memberWith({
@@ -363,7 +366,7 @@ test("handBack() gives leases all of their time, which Go members would not give
   assert.equal(header?.ID, 7n);
 });
 
-test("handBack() reads and writes logs in directories of their own", async () => {
+test("handBack() reads and writes WALs in dedicated directories", async () => {
   const member = await memberWith({ entries: [adds(OWN), put("a")], applied: 2 });
   const walDirectory = join(member.root, "log");
   fs.renameSync(join(member.dataDirectory, "member", "wal"), walDirectory);
@@ -376,7 +379,7 @@ test("handBack() reads and writes logs in directories of their own", async () =>
   await assert.rejects(handBackOf(again, null, { walDirectory, outputWalDirectory }), /not empty/);
 });
 
-test("handBack() builds a log that has its place inside the output there", async () => {
+test("handBack() supports a WAL directory inside the output directory", async () => {
   const member = await memberWith({ entries: [adds(OWN), put("a")], applied: 2 });
   for (const place of ["wal", "member/log", "logs/of/etcd"]) {
     const outputDirectory = join(member.root, `with-${place.replaceAll("/", "-")}`);
@@ -387,7 +390,7 @@ test("handBack() builds a log that has its place inside the output there", async
   assert.equal(fs.readdirSync(member.root).length, 4);
 });
 
-test("handBack() leaves no log behind when the output does not get its name", async () => {
+test("handBack() leaves no WAL behind if renaming the output fails", async () => {
   const member = await memberWith({ entries: [adds(OWN), put("a")], applied: 2 });
   const outputWalDirectory = join(member.root, "output-log");
   class FailingFileSystem extends NodeFileSystem {
@@ -399,14 +402,14 @@ test("handBack() leaves no log behind when the output does not get its name", as
   const failing = { outputWalDirectory, fileSystem: new FailingFileSystem() };
   await assert.rejects(handBackOf(member, null, failing), /no rename/);
   assert.deepEqual(fs.readdirSync(member.root), ["data"]);
-  // As a shell completes the names of directories.
+  // Trailing slashes, as added by shell completion.
   const outputDirectory = `${member.outputDirectory}/`;
   const walWithSlash = `${outputWalDirectory}/`;
   await handBackOf({ ...member, outputDirectory }, null, { outputWalDirectory: walWithSlash });
   assert.equal(read(member.outputDirectory, outputWalDirectory).keys, 1);
 });
 
-test("handBack() refuses a running member, foreign data, and an output that is not empty", async () => {
+test("handBack() rejects a running member, a Go member's data, and a non-empty output directory", async () => {
   const member = await memberWith({ entries: [adds(OWN), put("a")], applied: 2 });
   const directory = openDataDirectory({ fileSystem, path: member.dataDirectory });
   await assert.rejects(handBackOf(member, null), /a member is running on the data directory/);
@@ -425,12 +428,12 @@ test("handBack() refuses a running member, foreign data, and an output that is n
   );
 });
 
-test("handBack() refuses a damaged store and a torn log, and leaves no output", async () => {
+test("handBack() rejects a corrupt store and a torn WAL, and leaves no output", async () => {
   const entries = [adds(OWN), ...Array.from({ length: 500 }, (_, i) => put(`key-${i}`))];
   const member = await memberWith({ entries, applied: entries.length });
   const wal = join(member.dataDirectory, "member/wal/0000000000000000-0000000000000000.wal");
   const good = fs.readFileSync(wal);
-  // The last frame promises more than there is.
+  // Truncate the last frame so that it is shorter than its declared length.
   fs.truncateSync(wal, good.lastIndexOf("key-499") + 4);
   await assert.rejects(handBackOf(member, null), { name: "CorruptionError" });
   fs.writeFileSync(wal, good);

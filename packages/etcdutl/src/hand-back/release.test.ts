@@ -6,7 +6,7 @@ import { Release } from "./release.ts";
 
 const minors = [4, 5, 6, 7] as const;
 
-/** The minor versions that apply this entry, of all that are written for. */
+/** Returns the supported target minor versions that can apply this entry. */
 function appliedBy(entry: Pick<raftpb.Entry, "Type" | "Data">): number[] {
   return minors.filter(
     (minor) => Release.parse(`3.${minor}`)!.refusal({ Term: 1, Index: 1, ...entry }) === null,
@@ -28,7 +28,7 @@ function v2(method: string, path: string, value: string): Uint8Array {
 const { EntryNormal, EntryConfChange, EntryConfChangeV2 } = raftpb.EntryType;
 const key = utf8ToBytes("key");
 
-test("Release.refusal() knows what each release can apply", () => {
+test("Release.refusal() reports which entries each release cannot apply", () => {
   const cases: readonly (readonly [Uint8Array | null, readonly number[]])[] = [
     [null, [4, 5, 6, 7]],
     [request({ put: { key } }), [4, 5, 6, 7]],
@@ -57,7 +57,7 @@ test("Release.refusal() knows what each release can apply", () => {
   assert.deepEqual(appliedBy({ Type: EntryNormal, Data: large }), [5, 6, 7]);
 });
 
-test("Release.ofClusterVersion() takes the oldest release where nothing is decided", () => {
+test("Release.ofClusterVersion() returns the oldest release if the version is undecided", () => {
   assert.equal(Release.ofClusterVersion(null)!.text, "3.4");
   assert.equal(Release.ofClusterVersion("3.0.0")!.text, "3.4");
   assert.equal(Release.ofClusterVersion("3.6.0")!.version, "3.6.0");

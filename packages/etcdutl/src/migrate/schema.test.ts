@@ -19,7 +19,7 @@ function contentOf(records: Record<string, string>): Content {
 
 const v = (minor: number, major = 3): MinorVersion => ({ major, minor });
 
-test("schemaVersion() reads the record, and takes an unreadable one for none", () => {
+test("schemaVersion() reads the version record, and treats an unparsable record as missing", () => {
   assert.deepEqual(schemaVersion(contentOf({ storageVersion: "3.6.0" })), v(6));
   const old = { confState: "{}", term: "1" };
   assert.deepEqual(schemaVersion(contentOf(old)), v(5));
@@ -28,7 +28,7 @@ test("schemaVersion() reads the record, and takes an unreadable one for none", (
   assert.throws(() => schemaVersion(contentOf({ confState: "{}" })), /missing term/);
 });
 
-test("planMigration() goes one minor version at a time, within one major and up to 3.7", () => {
+test("planMigration() steps one minor version at a time, within one major version and up to 3.7", () => {
   assert.deepEqual(planMigration(v(5), v(7)), [v(6), v(7)]);
   assert.deepEqual(planMigration(v(7), v(5)), [v(6), v(5)]);
   assert.deepEqual(planMigration(v(6), v(6)), []);
@@ -38,7 +38,7 @@ test("planMigration() goes one minor version at a time, within one major and up 
   assert.throws(() => planMigration(v(0, 4), v(7)), /changing major/);
 });
 
-test("setSchemaVersion() keeps a record from 3.6 on", () => {
+test("setSchemaVersion() stores a version record only for 3.6 and later", () => {
   const content = contentOf({ confState: "{}", term: "1" });
   const key = utf8ToBytes("storageVersion");
   setSchemaVersion(content, v(6));

@@ -47,7 +47,7 @@ async function restoreTo(
   }
 }
 
-test("restore() gives a log elsewhere its name when log and data are complete", async () => {
+test("restore() renames an external WAL directory into place only after the WAL and data are complete", async () => {
   const dataDirectory = join(root, "restored");
   const walDirectory = join(root, "restored-log");
   const names: string[] = [];
@@ -70,7 +70,7 @@ test("restore() gives a log elsewhere its name when log and data are complete", 
   assert.deepEqual(readdirSync(dataDirectory), []);
   assert.deepEqual(readdirSync(root), [...left, "restored"].sort());
   doesFail = false;
-  // As a shell completes the name of a directory.
+  // A trailing slash, as added by shell completion.
   await restoreTo(fileSystem, { dataDirectory, walDirectory: `${walDirectory}/` });
   assert.deepEqual(names.slice(-2), [walDirectory, join(dataDirectory, "member")]);
   const log = LockedLog.open({ fileSystem, directory: walDirectory, mayRepair: false });
@@ -78,7 +78,7 @@ test("restore() gives a log elsewhere its name when log and data are complete", 
   log.close();
 });
 
-test("restore() takes the default place of the log by name", async () => {
+test("restore() accepts the default WAL directory when it is given explicitly", async () => {
   const dataDirectory = join(root, "named");
   const walDirectory = join(dataDirectory, "member", "wal");
   await restoreTo(new NodeFileSystem(), { dataDirectory, walDirectory });

@@ -1,4 +1,4 @@
-/** A terminal for tests that keeps what is written to it. Input there is none. */
+/** A test terminal that captures its output and has no input. */
 
 import type { ChildResult, Terminal } from "@kvorum/command-line";
 
@@ -31,7 +31,7 @@ export class CapturedTerminal implements Terminal {
     return Promise.resolve(null);
   }
 
-  /** Time passes in sleep alone. */
+  /** The fake clock advances only in `sleep`. */
   sleep(milliseconds: number): Promise<void> {
     this.#nowNs += BigInt(milliseconds) * 1_000_000n;
     return Promise.resolve();

@@ -1,6 +1,6 @@
 /**
- * A member of a test, with all that a client can put into it and see of it, and with the moves of
- * its data between programs: started as another one, handed back with etcdutl.
+ * Test helper that populates a member, reads all of its client-visible state, and moves its data
+ * between implementations by restarting it with another binary or running `etcdutl hand-back`.
  */
 
 import assert from "node:assert/strict";
@@ -20,22 +20,22 @@ import {
 export const go: ServerCommand | null = referenceServer();
 export const kvorum: ServerCommand | null = kvorumServer();
 
-/** For tests with both programs. */
+/** The `skip` option for tests that need both Go etcd and Kvorum. */
 export const skipWithoutBoth: string | false =
   go === null ? "not on PATH: etcd" : kvorum === null ? "packages/etcd is not built" : false;
 
-/** Snapshots come early, so that the log has a start that is not its first entry. */
+/** Triggers snapshots early, so that the log does not start at its first entry. */
 export const goFlags: readonly string[] = ["--snapshot-count", "40"];
 
 export const bytes = utf8ToBytes;
 
-/** Only a hang takes so long, however busy the machine is. */
+/** Long enough that only a hang exceeds it, even on a busy host. */
 const CALL_LIMIT_MS = 180_000;
 const START_LIMIT_MS = 180_000;
 const NO_SPACE = 1;
 const AUTH_CHANGES_PER_FILL = 8;
 
-/** What a client sees, in a form to compare. */
+/** A member's client-visible state, normalized for comparison. */
 export interface DataState {
   readonly clusterId: bigint;
   readonly memberId: bigint;
@@ -52,7 +52,7 @@ export interface DataState {
 
 export class DataOwner {
   readonly member: ClusterMember;
-  /** What calls carry once authentication is on. */
+  /** The token sent with each call once authentication is enabled. */
   #token: string | null = null;
 
   constructor(member: ClusterMember) {
@@ -72,7 +72,7 @@ export class DataOwner {
     this.#token = reply.token;
   }
 
-  /** Everything that a client can see. */
+  /** Returns all client-visible state. */
   async state(): Promise<DataState> {
     const hash = await this.ask<etcdserverpb.HashKVResponse>("Maintenance/HashKV");
     const { kvs } = await this.ask<etcdserverpb.RangeResponse>("KV/Range", {
@@ -117,7 +117,7 @@ export class DataOwner {
     }
     const permissions: Record<string, unknown> = {};
     for (const role of roles.roles) {
-      // May do everything without a record; later releases say so and earlier ones do not.
+      // The root role has all permissions implicitly. Only later releases list them.
       if (role === "root") continue;
       const { perm } = await this.ask<etcdserverpb.AuthRoleGetResponse>("Auth/RoleGet", { role });
       permissions[role] = perm.map((one) => ({
@@ -129,7 +129,10 @@ export class DataOwner {
     return { granted, permissions };
   }
 
-  /** Each of its changes raises it by one; 3.4 has no call that tells. */
+  /**
+   * Checks the auth revision, which each auth change increments. etcd 3.4 has no RPC that reports
+   * it.
+   */
   async checkAuthRevision(fills: number): Promise<void> {
     const { authRevision } = await this.ask<etcdserverpb.AuthStatusResponse>("Auth/AuthStatus");
     assert.equal(authRevision, 1 + fills * AUTH_CHANGES_PER_FILL);
@@ -139,7 +142,7 @@ export class DataOwner {
     await this.ask("KV/Put", { key: bytes(key), value: bytes(value), lease });
   }
 
-  /** Some of everything. Numbers keep one call apart from the next. */
+  /** Writes some data of every kind. `round` makes each call's data unique. */
   async fill(round: number): Promise<void> {
     for (let i = 0; i < 90; i++) await this.put(`key-${i % 37}`, `${round}:${i}`.repeat(i));
     await this.put(`large-${round}`, "x".repeat(300_000));
@@ -168,7 +171,8 @@ export class DataOwner {
     await this.ask("Auth/UserAdd", { name: `user-${round}`, password: `secret-${round}` });
     await this.ask("Auth/UserGrantRole", { user: `user-${round}`, role: `role-${round}` });
     await this.put(`last-${round}`, "of the keys");
-    // A 3.4 database does not count these: they lie behind its consistent index.
+    // A 3.4 database does not advance its consistent index for these entries, so they come after
+    // it.
     await this.ask("Lease/LeaseGrant", { ID: lease + 500n, TTL: 4000 });
     await this.ask("Lease/LeaseGrant", { ID: lease + 600n, TTL: 4000 });
     await this.ask("Lease/LeaseRevoke", { ID: lease + 600n });
@@ -187,7 +191,10 @@ export class DataOwner {
     await this.ask("Maintenance/Alarm", { action: 2, memberID, alarm: NO_SPACE });
   }
 
-  /** The alarm refuses writes, and there may be one learner, so both go before there is more. */
+  /**
+   * Disarms the alarm, which blocks writes, and removes the learner, since only one is allowed.
+   * Call it before the next `fill`.
+   */
   async clear(): Promise<void> {
     await this.disarm(this.member.id);
     const { members } = await this.ask<etcdserverpb.MemberListResponse>("Cluster/MemberList");
@@ -195,7 +202,10 @@ export class DataOwner {
     if (learner !== undefined) await this.ask("Cluster/MemberRemove", { ID: learner.ID });
   }
 
-  /** The same where a token is needed for what the harness waits for otherwise. */
+  /**
+   * Like `restartAs`, for when authentication is enabled and the harness's readiness check would
+   * need a token.
+   */
   async restartGuarded(
     command: ServerCommand,
     user: { name: string; password: string },
@@ -223,7 +233,7 @@ export class DataOwner {
     assert.match(version, command.isKvorum ? /^3\.7\./ : /^3\.4\./);
   }
 
-  /** With etcdutl, as an operator would: the old directory is put aside. */
+  /** Runs `etcdutl hand-back` as an operator would, after moving the old directory aside. */
   handBack(...more: readonly string[]): string {
     const { dataDirectory } = this.member;
     const aside = `${dataDirectory}-${readdirSync(join(dataDirectory, "..")).length}`;

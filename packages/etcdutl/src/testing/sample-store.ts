@@ -1,4 +1,4 @@
-/** A small store of a member and files made from it, as tests of the offline tools need them. */
+/** A small member store, and files derived from it, for tests of the offline tools. */
 
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
@@ -22,9 +22,9 @@ const MEMBER_ID = 0x51n;
 const TERM = 3;
 
 export interface SampleStore {
-  /** Of a stopped member of ours. */
+  /** The data directory of a stopped Kvorum member. */
   readonly dataDirectory: string;
-  /** As `snapshot save` writes it. */
+  /** Path of a snapshot file in the format that `snapshot save` writes. */
   readonly snapshot: string;
   readonly revision: number;
   readonly hash: number;

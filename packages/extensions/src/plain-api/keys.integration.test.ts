@@ -31,7 +31,7 @@ test("a key is created, read, updated and deleted", async (t) => {
   assert.equal((await api.send("PUT /keys/app/a", { body: "" })).status, 201);
 });
 
-test("keys are percent-decoded once and never cleaned", async (t) => {
+test("keys are percent-decoded once and never normalized", async (t) => {
   const { api, etcd } = await startWithApi(t);
   const cases = {
     "/a//b": "/a//b",
@@ -123,7 +123,7 @@ test("ttl grants a lease, keep retains it, and a failed put revokes it", async (
   assert.equal((await api.send("GET /keys/a")).status, 404);
 });
 
-test("mistakes produce a problem document that names the cause, and write nothing", async (t) => {
+test("invalid requests return a problem document that names the cause, and write nothing", async (t) => {
   const { api, etcd } = await startWithApi(t, { flags: ["--max-request-bytes=1000"] });
   const cases: [string, number, RegExp][] = [
     ["PUT /keys/a?tll=5", 400, /unknown parameter "tll".*ttl/],
@@ -183,7 +183,7 @@ test("history lists puts and deletions back to the compaction", async (t) => {
   assert.deepEqual([json.status, json.compactedAt], [410, 5]);
 });
 
-test("a transaction applies every test and returns one result for each operation", async (t) => {
+test("a transaction evaluates every condition and returns one result per operation", async (t) => {
   const { api } = await startWithApi(t);
   await api.put("a", "1");
   const run = (body: object | string) => api.send("POST /txn", { body });

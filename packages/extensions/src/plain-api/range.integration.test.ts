@@ -58,7 +58,7 @@ test(`listings agree with a model at every revision (seed ${SEED})`, async (t) =
   }
 });
 
-test("all pages show one revision, and a compacted cursor can continue at the present", async (t) => {
+test("all pages use one revision, and a compacted cursor can resume at the current revision", async (t) => {
   const { api } = await startWithApi(t);
   for (const key of ["a", "b", "c"]) await api.put(key, "old");
   const first = (await api.send("GET /range?limit=1&count=true&maxValueBytes=2")).json;
@@ -73,7 +73,7 @@ test("all pages show one revision, and a compacted cursor can continue at the pr
   assert.equal((await next("nonsense")).status, 400);
 });
 
-test("a listing passes a long run of deleted keys", async (t) => {
+test("a listing skips a long run of deleted keys", async (t) => {
   const { api } = await startWithApi(t);
   for (let batch = 0; batch < 12; batch++) {
     const puts = Array.from({ length: 100 }, (_, i) => ({ put: `gone/${batch}/${i}`, value: "" }));

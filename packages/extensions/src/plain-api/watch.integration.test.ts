@@ -8,7 +8,7 @@ import { enableAuth } from "../testing/test-member.ts";
 const keysOf = (event: StreamEvent | null) =>
   event?.data.changes.map(({ key }: { key: string }) => key);
 
-test("a stream delivers each revision whole, also across several prefixes", async (t) => {
+test("a stream delivers each revision as one event, even across several prefixes", async (t) => {
   const { api } = await startWithApi(t);
   const next = await api.watch(t, "prefix=a/&prefix=c/&previous=true");
   assert.deepEqual(await next(), { event: "ready", id: "1", data: { revision: 1 } });
@@ -63,7 +63,7 @@ test("a large revision is split, and only its last part has an ID", async (t) =>
   );
 });
 
-test("a stream ends with a problem when its permission is revoked or the member stops", async (t) => {
+test("a stream closes with a problem document when permission is revoked or the member stops", async (t) => {
   const { api, etcd, server } = await startWithApi(t);
   await enableAuth(etcd);
   const root = { headers: basic("root", "pw") };

@@ -14,7 +14,7 @@ test("/debug/pprof/ is served only with --enable-pprof", async (t) => {
   assert.equal((await fetch(`${disabled.url}/debug/pprof/`)).status, 404);
 });
 
-test("--enable-pprof works for a first-release caller, which passes no extensions", async (t) => {
+test("--enable-pprof works if startServer() is called without extensions", async (t) => {
   const { decision } = decide({ flags: ["--enable-pprof"], extensions: [] });
   assert.ok(decision.action === "start");
   const fileSystem = new MemoryFileSystem();

@@ -7,7 +7,9 @@ import type { HttpExchange } from "@kvorum/server/extension";
 import { encodePprof } from "./cpu-profile.ts";
 import { createPprof } from "./pprof.ts";
 
-/** Top-level fields of a message: its values by field number, in order. */
+/**
+ * Decodes the top-level fields of a protobuf message into lists of values, keyed by field number.
+ */
 function fields(bytes: Uint8Array): ReadonlyMap<number, readonly (number | Uint8Array)[]> {
   const found = new Map<number, (number | Uint8Array)[]>();
   const reader = new Reader(bytes);
@@ -96,7 +98,7 @@ class RecordingExchange {
   onGone(): void {}
 }
 
-test("the profile ends after its seconds, one at a time; unknown profiles are 404", async () => {
+test("profiles run for the requested seconds, one at a time; unknown profiles return 404", async () => {
   const delays: number[] = [];
   let finish = (): void => {};
   const timers: Timers = {

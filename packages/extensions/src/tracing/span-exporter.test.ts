@@ -35,7 +35,7 @@ class Site {
 
 const away = (): Promise<never> => Promise.reject(new Error("connection refused"));
 
-test("spans wait for others, but not when a batch is full", async () => {
+test("spans are exported after the batch interval, or immediately when a batch is full", async () => {
   const site = new Site();
   site.add(2);
   await site.time.advanceSettled(BATCH_INTERVAL_MS - 1);
@@ -50,7 +50,7 @@ test("spans wait for others, but not when a batch is full", async () => {
   );
 });
 
-test("a collector that is away costs the oldest spans, and gets the others later", async () => {
+test("the oldest spans are dropped while the collector is down, and the rest are sent later", async () => {
   const site = new Site();
   site.respond = away;
   site.add(1, "old");
@@ -64,7 +64,7 @@ test("a collector that is away costs the oldest spans, and gets the others later
   assert.ok(!delivered.includes("old"));
 });
 
-test("what a collector refuses is counted and not sent again", async () => {
+test("spans that the collector rejects are counted and not retried", async () => {
   const site = new Site();
   site.respond = async () => ({ rejected: 2, reason: "too old" });
   site.add(3);
@@ -73,7 +73,7 @@ test("what a collector refuses is counted and not sent again", async () => {
   assert.equal(site.batches.length, 1);
 });
 
-test("the end waits for the last spans, but not for long", async () => {
+test("close() flushes pending spans, with a timeout", async () => {
   const prompt = new Site();
   prompt.add(3);
   await prompt.exporter.close();

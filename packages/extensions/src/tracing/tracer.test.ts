@@ -7,7 +7,7 @@ import { type FinishedSpan, Tracer } from "./tracer.ts";
 const traceId = "4bf92f3577b34da6a3ce929d0e0e4736";
 const spanId = "00f067aa0ba902b7";
 
-test("traceparent is read as W3C Trace Context has it", () => {
+test("traceparent is parsed according to W3C Trace Context", () => {
   const read = (text: string): boolean | null => parseTraceParent(text)?.isSampled ?? null;
   assert.equal(read(`00-${traceId}-${spanId}-01`), true);
   assert.equal(read(`00-${traceId}-${spanId}-00`), false);
@@ -39,7 +39,7 @@ function tracer(samplesPerMillion: number, random: number): { of: Tracer; spans:
   return { of, spans };
 }
 
-test("the caller decides about its own traces, the rate about the others", () => {
+test("sampling follows the caller's flag if there is one, and the sampling rate otherwise", () => {
   const isSampled = (rate: number, random: number, parent?: string): boolean =>
     tracer(rate, random).of.begin("x", parent) !== null;
   assert.equal(isSampled(0, 0), false);
@@ -50,7 +50,7 @@ test("the caller decides about its own traces, the rate about the others", () =>
   assert.equal(isSampled(1_000_000, 0, `00-${traceId}-${spanId}-00`), false);
 });
 
-test("a span ends once, below its caller's, with its parts below it", () => {
+test("a span ends only once and is linked to its parent and child spans", () => {
   const { of, spans } = tracer(0, 0);
   const span = of.begin("call", `00-${traceId}-${spanId}-01`)!;
   span.addChild("part", 2, 1);

@@ -1,6 +1,6 @@
 /**
- * The attacks of docs/spec/reliability.md 9 that concern one connection: each is answered within
- * the limits, in bounded memory, and the attacker is gone in time. Time is fake.
+ * Tests the single-connection attacks in docs/spec/reliability.md 9 on a fake clock. Each must be
+ * handled within the limits and in bounded memory, and the attacker must be disconnected in time.
  */
 
 import assert from "node:assert/strict";
@@ -43,7 +43,7 @@ function peer(options: HarnessOptions = {}): ServerHarness {
   return new ServerHarness({ routes: echoRoutes(), ...options });
 }
 
-/** Sends numbered rounds until the connection ends; returns how many it took. */
+/** Sends numbered rounds until the connection closes, and returns the number of rounds sent. */
 function flood(
   harness: ServerHarness,
   maxRounds: number,
@@ -58,7 +58,7 @@ function flood(
 }
 
 function assertCalmed(harness: ServerHarness, limit: LimitName): void {
-  assert.ok(harness.isEndedTold, "the connection ended");
+  assert.ok(harness.isEndedTold, "the connection is closed");
   assert.equal(
     harness.connection.endCode,
     ErrorCode.ENHANCE_YOUR_CALM,
@@ -71,10 +71,10 @@ function assertCalmed(harness: ServerHarness, limit: LimitName): void {
 function assertFreed(harness: ServerHarness): void {
   assert.equal(harness.connection.streams.size, 0);
   assert.equal(harness.connection.memoryBytes, 0, "everything is freed");
-  assert.equal(harness.memory.usedBytes, 0, "and given back to the budget of all");
+  assert.equal(harness.memory.usedBytes, 0, "the memory is returned to the shared budget");
 }
 
-/** A unary route whose calls never end by themselves; they are kept. */
+/** Returns a unary route that never responds, and the list of calls that it has received. */
 function hangingRoutes(): { routes: GrpcRoutes; calls: UnaryCall[] } {
   const calls: UnaryCall[] = [];
   const routes = new GrpcRoutes();
@@ -88,7 +88,7 @@ const HANG = "/test.Hang/Unary";
 
 // ---- Resets.
 
-test("rapid reset: the bucket of resets ends the connection", () => {
+test("rapid reset: exceeding the reset rate limit closes the connection", () => {
   const { routes } = hangingRoutes();
   const harness = peer({ routes, limits: { prematureResetMs: 0 } });
   const rounds = flood(harness, 3_000, (i) =>
@@ -102,7 +102,7 @@ test("rapid reset: the bucket of resets ends the connection", () => {
   assertCalmed(harness, "resets");
 });
 
-test("rapid reset: more than half of 500 streams reset at once ends the connection", () => {
+test("rapid reset: immediately resetting more than half of 500 streams closes the connection", () => {
   const harness = peer();
   const rounds = flood(harness, 3_000, (i) =>
     concatBytes([headers(2 * i + 1, grpcFields(BIDI)), reset(2 * i + 1, ErrorCode.CANCEL)]),
@@ -111,7 +111,7 @@ test("rapid reset: more than half of 500 streams reset at once ends the connecti
   assertCalmed(harness, "premature_resets");
 });
 
-test("a client that cancels some of its calls for hours is left alone", () => {
+test("a client that cancels some of its calls for hours is not disconnected", () => {
   const harness = peer();
   for (let i = 0; i < 4_000; i++) {
     const id = 4 * i + 1;
@@ -122,13 +122,13 @@ test("a client that cancels some of its calls for hours is left alone", () => {
   assert.equal(harness.connection.isEnded, false, harness.connection.endReason);
 });
 
-/** A call with a deadline. */
+/** Encodes the frames of a call with a deadline. */
 function expiring(id: number): Uint8Array {
   const fields = grpcFields(HANG, [["grpc-timeout", "200m"]]);
   return concatBytes([headers(id, fields), frame(DATA, END_STREAM, id, message(ascii("x")))]);
 }
 
-test("a client all of whose calls run out of time is left alone", () => {
+test("a client whose calls all time out is not disconnected", () => {
   const { routes } = hangingRoutes();
   const harness = peer({ routes });
   for (let id = 1; id < 8_000; id += 2) {
@@ -138,7 +138,7 @@ test("a client all of whose calls run out of time is left alone", () => {
   assert.equal(harness.connection.isEnded, false, harness.connection.endReason);
 });
 
-test("after a pause every open call may have run out of time, and no more", () => {
+test("a burst of resets for timed-out calls is allowed only up to expiryBurst", () => {
   const { routes } = hangingRoutes();
   const harness = peer({ routes, limits: { maxWaitingHandlers: 20_000 } });
   const rounds = flood(harness, 12_000, (i) =>
@@ -148,7 +148,7 @@ test("after a pause every open call may have run out of time, and no more", () =
   assertCalmed(harness, "resets");
 });
 
-test("resets that cross an answer are free, one for each stream", () => {
+test("one reset per stream that races with the response is not penalized", () => {
   const harness = peer();
   for (let id = 1; id < 8_000; id += 2) {
     harness.request(id, UNARY).send(reset(id, ErrorCode.CANCEL));
@@ -159,7 +159,7 @@ test("resets that cross an answer are free, one for each stream", () => {
   assertCalmed(harness, "glitches");
 });
 
-test("stream calls that are reset after their answer are free, as keep-alives of leases are", () => {
+test("streaming calls reset after a response, such as lease keep-alives, are not penalized", () => {
   const harness = peer();
   for (let id = 1; id < 8_000; id += 2) {
     harness.open(id, BIDI).send(frame(DATA, 0, id, message(ascii("x"))));
@@ -169,7 +169,7 @@ test("stream calls that are reset after their answer are free, as keep-alives of
   assertFreed(harness);
 });
 
-test("a slot is freed when the handler ends, not when the stream is reset", () => {
+test("a slot is freed when the handler finishes, not when the stream is reset", () => {
   const { routes, calls } = hangingRoutes();
   const harness = peer({ routes, limits: { maxRunningHandlers: 10, prematureResetMs: 0 } });
   for (let i = 0; i < 30; i++) {
@@ -184,7 +184,7 @@ test("a slot is freed when the handler ends, not when the stream is reset", () =
   assert.equal(calls[10]!.isOpen, true);
 });
 
-test("calls that wait for something keep no slot from the one that they wait for", () => {
+test("blocked calls do not starve the call that they are waiting for of a handler slot", () => {
   const { routes, calls } = hangingRoutes();
   const harness = peer({ routes, limits: { maxRunningHandlers: 10 } });
   for (let i = 0; i < 11; i++) harness.request(2 * i + 1, HANG);
@@ -192,10 +192,10 @@ test("calls that wait for something keep no slot from the one that they wait for
   harness.advance(DEFAULT_LIMITS.runningHandlerMs + 1_000);
   assert.equal(calls.length, 11);
   for (const call of calls) call.respond(ascii("x"));
-  assert.equal(harness.server.handlers.running, 0, "a slot is given back once");
+  assert.equal(harness.server.handlers.running, 0, "a slot is released only once");
 });
 
-test("handlers that never end give their slots back after the hold time", () => {
+test("handlers that never finish release their slots after the hold time", () => {
   const { routes, calls } = hangingRoutes();
   const harness = peer({ routes, limits: { maxRunningHandlers: 2, prematureResetMs: 0 } });
   for (const id of [1, 3]) harness.request(id, HANG).send(reset(id, ErrorCode.CANCEL));
@@ -204,10 +204,14 @@ test("handlers that never end give their slots back after the hold time", () => 
   harness.advance(DEFAULT_LIMITS.canceledHandlerHoldMs + 1_000);
   assert.equal(calls.length, 3);
   calls[0]!.respond(ascii("late"));
-  assert.equal(harness.server.handlers.running, 1, "a late end is not counted twice");
+  assert.equal(
+    harness.server.handlers.running,
+    1,
+    "a late response does not release the slot twice",
+  );
 });
 
-test("requests beyond the waiting ones are refused, then the connection ends", () => {
+test("requests over the waiting-handler limit are refused, then the connection closes", () => {
   const { routes, calls } = hangingRoutes();
   const harness = peer({ routes, limits: { maxRunningHandlers: 5, maxWaitingHandlers: 10 } });
   for (let i = 0; i < 20; i++) harness.request(2 * i + 1, HANG);
@@ -236,7 +240,7 @@ for (const [name, trigger] of [
   ["HEADERS after the end", headers(1, grpcFields(HANG), END_HEADERS | END_STREAM)],
   ["DATA after the end", frame(DATA, END_STREAM, 1, ascii("x"))],
 ] as const) {
-  test(`made you reset: ${name} on a running call ends the connection`, () => {
+  test(`made you reset: ${name} on a running call closes the connection`, () => {
     const { routes, calls } = hangingRoutes();
     const harness = peer({ routes });
     let reason = "";
@@ -247,14 +251,14 @@ for (const [name, trigger] of [
     harness.send(trigger);
     assert.notEqual(harness.resetCode(1), -1, "RST_STREAM first");
     assert.ok(harness.goawayCode > 0, "then GOAWAY");
-    assert.equal(reason, "closed", "and the work is canceled");
+    assert.equal(reason, "closed", "the call is canceled");
     assertFreed(harness);
   });
 }
 
 // ---- Header blocks.
 
-test("CONTINUATION flood: the fifth ends the connection", () => {
+test("CONTINUATION flood: the fifth frame closes the connection", () => {
   const harness = peer();
   harness.send(frame(HEADERS, 0, 1, hex("82")));
   const rounds = flood(harness, 100, () => frame(CONTINUATION, 0, 1, new Uint8Array(16_384)));
@@ -262,7 +266,7 @@ test("CONTINUATION flood: the fifth ends the connection", () => {
   assertCalmed(harness, "continuation_frames");
 });
 
-test("a header block that never ends is closed after five seconds", () => {
+test("an unfinished header block closes the connection after five seconds", () => {
   const harness = peer();
   harness.send(frame(HEADERS, 0, 1, hex("82")));
   harness.advance(4_000);
@@ -271,7 +275,7 @@ test("a header block that never ends is closed after five seconds", () => {
   assertCalmed(harness, "header_block_time");
 });
 
-test("HPACK bomb: references to one large field end the connection without making objects", () => {
+test("HPACK bomb: references to one large field close the connection without allocating objects", () => {
   const harness = peer({ limits: { glitchBurst: 1e9, glitchesPerSecond: 1e9 } });
   const big = concatBytes([hex("40 01 61 7f a1 1e"), new Uint8Array(4_000).fill(0x78)]);
   const block = concatBytes([hex("83 86 84"), big, new Uint8Array(12_000).fill(0xbe)]);
@@ -279,7 +283,7 @@ test("HPACK bomb: references to one large field end the connection without makin
   assertCalmed(harness, "header_list");
 });
 
-test("a header list over its limit is answered with 431, many of them end the connection", () => {
+test("an oversized header list gets a 431 response, and many of them close the connection", () => {
   const harness = peer();
   const fields: Fields = Array.from({ length: 130 }, (_, i) => [`x-${i}`, "v"]);
   harness.send(headers(1, grpcFields(UNARY, fields)));
@@ -293,7 +297,7 @@ test("a header list over its limit is answered with 431, many of them end the co
   assertCalmed(harness, "glitches");
 });
 
-test("cookie crumbs and empty fields are counted one by one", () => {
+test("cookie crumbs and empty fields each count toward the header list limit", () => {
   for (const crumb of [encodeHeaderBlock([["cookie", ""]]), encodeHeaderBlock([["a", ""]])]) {
     const crumbs = concatBytes(Array.from({ length: 300 }, () => crumb));
     const harness = peer().send(frame(HEADERS, END_HEADERS | END_STREAM, 1, crumbs));
@@ -308,7 +312,7 @@ test("trailer bomb: trailers count against the same limits", () => {
   assertCalmed(harness, "header_list");
 });
 
-test("table size flips cost nothing, and malformed blocks end the connection", () => {
+test("table size changes are not penalized, and malformed blocks close the connection", () => {
   const harness = peer();
   const flips = concatBytes([
     ...Array.from({ length: 2_000 }, () => hex("20 3f e1 1f")),
@@ -322,7 +326,7 @@ test("table size flips cost nothing, and malformed blocks end the connection", (
   assertFreed(harness);
 });
 
-test("header lists that open streams keep count as memory: further streams are refused", () => {
+test("header lists retained by open streams count as memory, so further streams are refused", () => {
   const harness = peer();
   const value = "m".repeat(50_000);
   const block = encodeHeaderBlock(grpcFields(BIDI, [["x", value]]));
@@ -353,7 +357,7 @@ test("PING flood: too_many_pings after two strikes", () => {
   assert.equal(harness.seen.at(-1)!.debug, "too_many_pings");
 });
 
-test("pings between answers are no strikes, nor are slow ones with an open stream", () => {
+test("pings between responses, and infrequent pings with an open stream, are not strikes", () => {
   const harness = peer();
   for (let i = 0; i < 100; i++) {
     harness.request(2 * i + 1, UNARY);
@@ -367,7 +371,7 @@ test("pings between answers are no strikes, nor are slow ones with an open strea
   assert.equal(harness.connection.isEnded, false, harness.connection.endReason);
 });
 
-test("pings without an open stream need two hours between them", () => {
+test("pings without an open stream must be two hours apart", () => {
   const harness = peer();
   for (let i = 0; i < 4; i++) {
     harness.time.advance(60_000);
@@ -382,7 +386,7 @@ test("pings without an open stream need two hours between them", () => {
   assert.equal(permitted.connection.isEnded, false);
 });
 
-test("SETTINGS flood and oversized SETTINGS end the connection", () => {
+test("a SETTINGS flood or an oversized SETTINGS frame closes the connection", () => {
   const harness = peer();
   const rounds = flood(harness, 100, () => settings([3, 1]));
   assert.ok(rounds <= DEFAULT_LIMITS.settingsBurst);
@@ -391,7 +395,7 @@ test("SETTINGS flood and oversized SETTINGS end the connection", () => {
   assertCalmed(peer().send(settings(...entries)), "settings_frames");
 });
 
-test("replies that are not read: reading stops at 100, the connection ends at 1000", () => {
+test("unread control replies pause reading at 100 and close the connection at 1000", () => {
   const harness = peer({
     isStuck: true,
     limits: { pingMinIntervalMs: 0, pingWithoutStreamsMinIntervalMs: 0, pingBurst: 1e9 },
@@ -406,28 +410,28 @@ test("replies that are not read: reading stops at 100, the connection ends at 10
   assert.ok(harness.limitsReached.includes("control_replies"));
 });
 
-test("PRIORITY churn is counted and ended", () => {
+test("PRIORITY churn is counted and closes the connection", () => {
   const harness = peer();
   const rounds = flood(harness, 1_000, (i) => frame(PRIORITY, 0, 2 * i + 1, hex("00000000 01")));
   assert.equal(rounds, DEFAULT_LIMITS.priorityFramesPerStream + 1);
   assertCalmed(harness, "priority_frames");
 });
 
-test("WINDOW_UPDATE flood is counted and ended", () => {
+test("a WINDOW_UPDATE flood is counted and closes the connection", () => {
   const harness = peer();
   const rounds = flood(harness, 1_000, () => windowUpdate(0, 1));
   assert.equal(rounds, DEFAULT_LIMITS.windowUpdatesPerStream + 1);
   assertCalmed(harness, "window_updates");
 });
 
-test("empty DATA frames: nine in a row end the connection", () => {
+test("nine consecutive empty DATA frames close the connection", () => {
   const harness = peer().open(1, BIDI);
   const rounds = flood(harness, 100, () => frame(DATA, 0, 1));
   assert.equal(rounds, DEFAULT_LIMITS.maxEmptyDataFrames + 1);
   assertCalmed(harness, "empty_data_frames");
 });
 
-test("unknown frame types end the connection when there are too many", () => {
+test("too many frames of unknown type close the connection", () => {
   const harness = peer();
   const rounds = flood(harness, 5_000, (i) => frame(0x0a + (i % 200), 0, i, ascii("junk")));
   assert.equal(rounds, DEFAULT_LIMITS.glitchBurst + 1);
@@ -436,7 +440,7 @@ test("unknown frame types end the connection when there are too many", () => {
 
 // ---- Windows and slow readers.
 
-test("window flips over many streams cost the same as over one", () => {
+test("changing the initial window size costs the same for many streams as for one", () => {
   const { routes } = hangingRoutes();
   const harness = peer({ routes });
   for (let i = 0; i < 900; i++) harness.request(2 * i + 1, HANG);
@@ -445,7 +449,7 @@ test("window flips over many streams cost the same as over one", () => {
   assert.equal(harness.connection.streams.size, 900);
 });
 
-test("credit for a request that is reset comes back once", () => {
+test("the flow-control window used by a reset request is refunded only once", () => {
   const { routes } = hangingRoutes();
   const harness = peer({ routes, limits: { prematureResetMs: 0, connectionWindowBytes: 1 * MIB } });
   let granted = 65_535;
@@ -461,11 +465,11 @@ test("credit for a request that is reset comes back once", () => {
     if (seen.type === WINDOW_UPDATE && seen.id === 0) granted += seen.increment;
   }
   assert.equal(harness.connection.isEnded, false, harness.connection.endReason);
-  assert.ok(granted - sent <= 1 * MIB, "never more than one window open");
-  assert.ok(granted - sent > 0.4 * MIB, "and most of it given back");
+  assert.ok(granted - sent <= 1 * MIB, "the available window never exceeds the configured size");
+  assert.ok(granted - sent > 0.4 * MIB, "most of the window is refunded");
 });
 
-test("zero window: answers wait in bounded memory, new streams are refused, stalled ones end", () => {
+test("zero window: responses queue in bounded memory, new streams are refused, stalled ones time out", () => {
   const routes = new GrpcRoutes();
   const page = new Uint8Array(30_000);
   routes.unary("/test.Page/Get", (_request, call) => call.respond(page));
@@ -508,7 +512,7 @@ test("an unread chunked response or server stream is canceled; a slow one and a 
   assert.deepEqual(canceled, ["chunked", "stream"]);
 });
 
-test("slow read: a socket that takes nothing for a minute is closed", () => {
+test("slow read: a socket that accepts no data for a minute is closed", () => {
   const harness = peer({ isStuck: true });
   harness.request(1, UNARY, new Uint8Array(1_000));
   harness.advance(59_000);
@@ -516,10 +520,14 @@ test("slow read: a socket that takes nothing for a minute is closed", () => {
   harness.advance(2_000);
   assert.ok(harness.limitsReached.includes("output_stall"));
   assert.ok(harness.isEndedTold);
-  assert.equal(harness.memory.usedBytes, 0, "although the socket never took the GOAWAY");
+  assert.equal(
+    harness.memory.usedBytes,
+    0,
+    "memory is freed even though the GOAWAY was never sent",
+  );
 });
 
-test("slow read: a stream call is told to stop, and its sender is asked again later", () => {
+test("slow read: a streaming call gets backpressure, and onDrain fires later", () => {
   const routes = new GrpcRoutes();
   let sent = 0;
   let drains = 0;
@@ -540,13 +548,13 @@ test("slow read: a stream call is told to stop, and its sender is asked again la
   assert.equal(drains, 0);
   const before = sent;
   harness.send(windowUpdate(0, 1_000_000), windowUpdate(1, 400_000));
-  assert.equal(drains, 1, "half of the queue is gone");
+  assert.equal(drains, 1, "half of the queue has drained");
   assert.ok(sent > before);
 });
 
-// ---- Requests that are never finished.
+// ---- Incomplete requests.
 
-test("half a message on each of 10,000 streams: bounded memory, and all fail in time", () => {
+test("partial messages on 10,000 streams use bounded memory and all time out", () => {
   const harness = peer();
   const part = message(new Uint8Array(20_000)).subarray(0, 4_000);
   const rounds = flood(harness, 10_000, (i) =>
@@ -559,7 +567,7 @@ test("half a message on each of 10,000 streams: bounded memory, and all fail in 
   assert.equal(harness.memory.usedBytes, harness.connection.memoryBytes);
 });
 
-test("frames and header blocks that are never finished count as memory of all", () => {
+test("incomplete frames and header blocks count against the shared memory budget", () => {
   const harness = peer().open(1, UNARY);
   const { connection, memory } = harness;
   harness.send(frame(HEADERS, 0, 3, new Uint8Array(10_000)));
@@ -571,14 +579,14 @@ test("frames and header blocks that are never finished count as memory of all", 
   assertCalmed(harness, "header_block_time");
 });
 
-test("a length prefix of 4 GiB is refused before anything is kept", () => {
+test("a length prefix of 4 GiB is rejected before anything is buffered", () => {
   const harness = peer().open(1, UNARY);
   harness.send(frame(DATA, 0, 1, concatBytes([hex("00 ffffffff"), new Uint8Array(1_000)])));
   assert.equal(harness.field(1, "grpc-status"), "8");
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
-test("a prefix promises memory: nothing near its size is kept for its first bytes", () => {
+test("a large length prefix does not preallocate the declared size", () => {
   const harness = peer();
   for (let i = 0; i < 1_000; i++) {
     const id = 2 * i + 1;
@@ -589,20 +597,24 @@ test("a prefix promises memory: nothing near its size is kept for its first byte
   assert.ok(harness.connection.memoryBytes < 1.5 * MIB, `${harness.connection.memoryBytes} bytes`);
 });
 
-test("a request that does not go on is failed after thirty seconds, an idle stream call is not", () => {
+test("a stalled request fails after thirty seconds, but an idle streaming call does not", () => {
   const harness = peer().open(1, UNARY).open(3, BIDI).open(5, BIDI);
   harness.send(frame(DATA, 0, 5, hex("00 000000")));
   harness.advance(29_000);
   assert.equal(harness.connection.streams.size, 3);
   harness.advance(2_000);
   assert.equal(harness.field(1, "grpc-status"), "4");
-  assert.equal(harness.field(5, "grpc-status"), "4", "in the middle of a message");
+  assert.equal(
+    harness.field(5, "grpc-status"),
+    "4",
+    "a streaming call stalled in the middle of a message fails",
+  );
   assert.equal(harness.connection.streams.size, 1);
 });
 
-// ---- Beginnings and ends.
+// ---- Connection setup and teardown.
 
-test("a preface that never comes is closed after ten seconds", () => {
+test("a missing preface closes the connection after ten seconds", () => {
   for (const bytes of [new Uint8Array(0), PREFACE.subarray(0, 10)]) {
     const harness = peer({ isRaw: true });
     if (bytes.length > 0) harness.send(bytes);
@@ -613,15 +625,15 @@ test("a preface that never comes is closed after ten seconds", () => {
   }
 });
 
-test("SETTINGS that never come are closed after ten seconds", () => {
+test("missing SETTINGS close the connection after ten seconds", () => {
   const harness = peer({ isRaw: true });
   harness.send(PREFACE).advance(11_000);
   assert.equal(harness.goawayCode, ErrorCode.SETTINGS_TIMEOUT);
   assert.ok(harness.limitsReached.includes("settings_time"));
 });
 
-test("a million requests one after the other leave nothing behind", () => {
-  // Fewer here; the state per closed stream would show at any number.
+test("sequential requests leak no per-stream state", () => {
+  // Far fewer than a million requests suffice: a per-stream leak would show at any count.
   const harness = peer().send(windowUpdate(0, 1 << 30));
   const rounds = 20_000;
   const body = frame(DATA, END_STREAM, 1, message(ascii("x")));
@@ -640,7 +652,7 @@ test("a million requests one after the other leave nothing behind", () => {
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
-test("streams that we closed early are remembered in bounded number", () => {
+test("the number of remembered locally closed streams is bounded", () => {
   const harness = peer({ limits: { glitchBurst: 1e9, glitchesPerSecond: 1e9 } });
   for (let i = 0; i < 5_000; i++) harness.open(2 * i + 1, "/test.Echo/Unknown");
   assert.equal(harness.connection.isEnded, false);
@@ -650,7 +662,7 @@ test("streams that we closed early are remembered in bounded number", () => {
   assert.equal(harness.goawayCode, ErrorCode.STREAM_CLOSED);
 });
 
-test("a socket that is gone without GOAWAY: calls are canceled and everything is freed", () => {
+test("losing the socket without GOAWAY cancels calls and frees everything", () => {
   const { routes, calls } = hangingRoutes();
   const harness = peer({ routes });
   const reasons: string[] = [];
@@ -674,7 +686,7 @@ test("frames after GOAWAY and after an error are not handled", () => {
   assertFreed(harness);
 });
 
-test("an even identifier, PUSH_PROMISE and MAX_FRAME_SIZE 0 end the connection", () => {
+test("an even stream ID, PUSH_PROMISE or MAX_FRAME_SIZE 0 closes the connection", () => {
   assert.equal(peer().open(2, UNARY).goawayCode, ErrorCode.PROTOCOL_ERROR);
   assert.equal(peer().send(frame(5, 4, 1, hex("00000002"))).goawayCode, ErrorCode.PROTOCOL_ERROR);
   assert.equal(peer().send(settings([5, 0])).goawayCode, ErrorCode.PROTOCOL_ERROR);
@@ -696,7 +708,7 @@ test("paths that are not /service/method reach no handler", () => {
   });
 });
 
-test("a doubled host is refused", () => {
+test("a duplicate host header is rejected", () => {
   const harness = peer();
   harness.send(
     headers(
@@ -710,7 +722,7 @@ test("a doubled host is refused", () => {
   assert.equal(harness.field(1, ":status"), "400");
 });
 
-test("one connection handles a bounded number of frames in a turn", () => {
+test("a connection handles a bounded number of frames per event-loop iteration", () => {
   const harness = peer();
   const requests: Uint8Array[] = [];
   for (let i = 0; i < 200; i++) {
@@ -726,7 +738,7 @@ test("one connection handles a bounded number of frames in a turn", () => {
   assert.equal(harness.counters.streamsOpened, 200);
 });
 
-test("a backlog over one turn's bytes pauses reading", () => {
+test("reading pauses when the backlog exceeds the byte limit of one event-loop iteration", () => {
   const harness = peer();
   const pings = concatBytes(Array.from({ length: 20_000 }, () => frame(0x77, 0, 0, ascii("xx"))));
   harness.connection.receive(pings.subarray(0, 200_000), harness.time.monotonicMs());

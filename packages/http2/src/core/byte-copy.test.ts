@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { copyBytes, plainView, SlabCopier, uninitialized } from "./byte-copy.ts";
 
-test("SlabCopier copies stay what they were, whatever is copied after them", () => {
+test("SlabCopier copies are not overwritten by later copies", () => {
   const copier = new SlabCopier();
   const source = new Uint8Array(5_000);
   const copies: { copy: Uint8Array; length: number; fill: number }[] = [];
@@ -17,7 +17,7 @@ test("SlabCopier copies stay what they were, whatever is copied after them", () 
   }
 });
 
-test("arrays are plain: slice() of what this package hands out is a copy", () => {
+test("returned arrays are plain Uint8Arrays, so slice() copies", () => {
   for (const bytes of [
     uninitialized(100),
     plainView(Buffer.alloc(100)),
@@ -30,7 +30,7 @@ test("arrays are plain: slice() of what this package hands out is a copy", () =>
   }
 });
 
-test("copyBytes() copies short and long sources and returns the end", () => {
+test("copyBytes() copies short and long sources and returns the end offset", () => {
   for (const length of [0, 1, 48, 49, 1_000, 1_025, 20_000]) {
     const source = Uint8Array.from({ length }, (_, i) => i);
     const shared = new Uint8Array(new SharedArrayBuffer(length));

@@ -1,6 +1,6 @@
 /**
- * The connection is a function of bytes, not of how they were cut: the same conversation in random
- * pieces gives the same frames back. And no bytes at all make it throw.
+ * A connection's output must not depend on how its input is split into chunks, and no input may
+ * make it throw.
  */
 
 import assert from "node:assert/strict";
@@ -37,7 +37,7 @@ const PATHS = [
   "/no.Such/Path",
 ];
 
-/** A legal conversation with some of everything; now and then a fault at its end. */
+/** Generates valid client input with a mix of frames, sometimes followed by a protocol error. */
 function conversation(random: SeededRandom): Uint8Array {
   const parts: Uint8Array[] = [PREFACE, settings([4, random.pick([10, 1_000, 65_535])])];
   const open: number[] = [];
@@ -95,7 +95,10 @@ function conversation(random: SeededRandom): Uint8Array {
   return concatBytes(parts);
 }
 
-/** Frames by stream: how windows are refunded may differ in time, the rest may not. */
+/**
+ * Summarizes the frames sent and the final state. Omits WINDOW_UPDATE frames, because only their
+ * timing may depend on chunking.
+ */
 function outcome(harness: ServerHarness): string[] {
   const lines = harness.seen.map(describe).filter((line) => !line.startsWith("WINDOW_UPDATE"));
   lines.push(`ended ${harness.connection.isEnded} ${harness.connection.endReason}`);
@@ -106,7 +109,7 @@ function outcome(harness: ServerHarness): string[] {
   return lines;
 }
 
-test("any way of cutting the bytes gives the same frames back", () => {
+test("the response frames do not depend on how the input is chunked", () => {
   const seed = 1_234;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 60; round++) {
@@ -118,7 +121,7 @@ test("any way of cutting the bytes gives the same frames back", () => {
       const cut = new ServerHarness({ routes: echoRoutes(), isRaw: true });
       for (let at = 0; at < bytes.length; ) {
         const part = 1 + random.below(maxPiece);
-        // The piece is overwritten afterwards: nobody may have kept a view of it.
+        // Overwrite the chunk afterwards to detect any retained view of it.
         const chunk = bytes.slice(at, at + part);
         cut.send(chunk);
         chunk.fill(0xff);
@@ -130,8 +133,8 @@ test("any way of cutting the bytes gives the same frames back", () => {
   }
 });
 
-test("views into the chunk do not survive it", () => {
-  // The same, with the whole conversation in one array that is overwritten after each call.
+test("views into an input chunk are not retained", () => {
+  // Feed all input through one reused array that is overwritten after each call.
   const seed = 77;
   const random = new SeededRandom(seed);
   const shared = new Uint8Array(65_536);
@@ -151,7 +154,7 @@ test("views into the chunk do not survive it", () => {
   }
 });
 
-test("random and damaged bytes never make the connection throw, and memory comes back", () => {
+test("random and corrupt input never makes the connection throw or leak memory", () => {
   const seed = 4_321;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 400; round++) {

@@ -1,4 +1,4 @@
-/** Each frame byte by byte, as RFC 9113 section 4.1 and 6 lay it out. */
+/** Checks each frame byte by byte against the layout in RFC 9113 section 4.1 and 6. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,7 +18,10 @@ function written(write: (frames: FrameWriter) => void): Uint8Array {
   return bytes.slice(0, length);
 }
 
-/** Nine header bytes of each frame, in hex; asserts that the payloads are `block`. */
+/**
+ * Returns each frame's 9-byte header in hex, and asserts that the concatenated payloads equal
+ * `block`.
+ */
 function headersOf(bytes: Uint8Array, block: Uint8Array): string[] {
   const seen: string[] = [];
   let taken = 0;
@@ -34,19 +37,19 @@ function headersOf(bytes: Uint8Array, block: Uint8Array): string[] {
   return seen;
 }
 
-test("writeFrameHeader() writes 24 bits of length and 32 of the stream, and nothing beside them", () => {
+test("writeFrameHeader() writes a 24-bit length and a 32-bit stream ID, and leaves adjacent bytes alone", () => {
   const bytes = new Uint8Array(11).fill(0xee);
   writeFrameHeader(bytes, 1, 0x12_3456, 0x78, 0x9a, 0x7bcd_ef01);
   assert.deepEqual(bytes, hex("ee 123456 78 9a 7bcdef01 ee"));
 });
 
-test("writeUint32() writes big-endian and returns the offset behind", () => {
+test("writeUint32() writes big-endian and returns the next offset", () => {
   const bytes = new Uint8Array(6);
   assert.equal(writeUint32(bytes, 1, 0xfedc_ba98), 5);
   assert.deepEqual(bytes, hex("00 fedcba98 00"));
 });
 
-test("preface() writes the 24 bytes of a client", () => {
+test("preface() writes the 24-byte client preface", () => {
   const expected = ascii("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
   assert.deepEqual(
     written((frames) => frames.preface()),
@@ -54,7 +57,7 @@ test("preface() writes the 24 bytes of a client", () => {
   );
 });
 
-test("control frames have their bytes, without flags that nobody set", () => {
+test("control frames are encoded exactly, with no stray flags", () => {
   const cases: [(frames: FrameWriter) => void, string][] = [
     [(frames) => frames.settings([]), "000000 04 00 00000000"],
     [
@@ -80,13 +83,13 @@ test("control frames have their bytes, without flags that nobody set", () => {
   for (const [write, expected] of cases) assert.deepEqual(written(write), hex(expected), expected);
 });
 
-test("goaway() keeps its text to seven bits, one byte a char", () => {
+test("goaway() masks its debug text to seven bits, one byte per character", () => {
   const bytes = written((frames) => frames.goaway(0, 0, "a\u00e9\u7f7f"));
   assert.deepEqual(bytes.subarray(17), hex("61 69 7f"));
   assert.equal(bytes[2], 11);
 });
 
-test("headers() puts a block that one frame holds into HEADERS alone", () => {
+test("headers() writes a single HEADERS frame if the block fits", () => {
   for (const length of [0, 1, 16_383, 16_384]) {
     const block = new Uint8Array(length).fill(length);
     const size = length.toString(16).padStart(6, "0");
@@ -119,7 +122,7 @@ test("headers() splits a longer block: END_STREAM on the first frame, END_HEADER
   assert.equal(headersOf(open, block)[0], `${full}010000000007`);
 });
 
-test("headers() follows the peer's frame size, and counts blocks and not frames", () => {
+test("headers() respects the peer's maximum frame size, and counts blocks instead of frames", () => {
   const frames = writer();
   frames.peerMaxFrameBytes = 20_000;
   const block = new Uint8Array(20_000);
@@ -131,7 +134,7 @@ test("headers() follows the peer's frame size, and counts blocks and not frames"
   assert.equal(frames.dataFramesSent, 0);
 });
 
-test("frames follow one another, also where the output has to grow between them", () => {
+test("frames stay contiguous when the output buffer grows", () => {
   const frames = writer();
   const one = hex("000004 08 00 00000001 00000002");
   for (let i = 0; i < 1000; i++) frames.windowUpdate(1, 2);
@@ -142,7 +145,7 @@ test("frames follow one another, also where the output has to grow between them"
   }
 });
 
-test("header() reserves room for the payload that follows it", () => {
+test("header() reserves space for the payload", () => {
   const frames = writer();
   frames.header(100_000, 0, 0, 1);
   assert.ok(frames.output.bytes.length >= 100_009);
@@ -162,7 +165,7 @@ test("onReady is called once until the output is taken", () => {
   assert.equal(calls, 2);
 });
 
-test("unflushedBytes counts what was taken until the owner says that it left", () => {
+test("unflushedBytes includes taken output until the owner reports it as written", () => {
   const frames = writer();
   assert.deepEqual([frames.unflushedBytes, frames.progressMs], [0, 7]);
   frames.reset(1, 0);

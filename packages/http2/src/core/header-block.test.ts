@@ -18,6 +18,6 @@ test("HeaderBlock joins parts of any size, and never writes to a block that was 
   assert.equal(block.isOpen, false);
   block.open(3, false, 0);
   block.append(new Uint8Array(2_000), 0, 2_000);
-  assert.equal(block.take().length, 2_000, "nothing of the first is left");
+  assert.equal(block.take().length, 2_000, "no bytes of the first block remain");
   assert.deepEqual(first, bytes);
 });

@@ -1,4 +1,4 @@
-/** RFC 7541, rule by rule, with the examples of its appendix C. */
+/** Tests each rule of RFC 7541, using the examples in its appendix C. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -40,13 +40,14 @@ function failure(block: Uint8Array, hpack: HpackDecoder = decoder()): number {
   return hpack.failureCode;
 }
 
-/** A literal without indexing. */
+/** Encodes a literal header field without indexing. */
 function literal(name: string, value: string): Uint8Array {
   return encodeHeaderBlock([[name, value]]);
 }
 
 test("C.1.2 and C.1.3: integers with a prefix", () => {
-  // A literal whose name is 10, 31 and 1337 bytes long uses each form of the seven-bit prefix.
+  // These name lengths cover the one-byte and multi-byte encodings of an integer with a 7-bit
+  // prefix.
   for (const length of [10, 126, 127, 128, 1337]) {
     const name = "n".repeat(length);
     assert.deepEqual(decode(decoder(), literal(name, "v")), [`${name}: v`]);
@@ -222,21 +223,25 @@ test("6.1: index 0 is an error", () => {
   assert.equal(failure(hex("80")), ErrorCode.COMPRESSION_ERROR);
 });
 
-test("6.3: a size update above our limit is an error, up to it is not", () => {
+test("6.3: a size update is an error only if it exceeds our limit", () => {
   assert.equal(failure(hex("3f e2 1f")), ErrorCode.COMPRESSION_ERROR, "4097");
   assert.deepEqual(decode(decoder(), hex("3f e1 1f 82")), [":method: GET"], "4096");
 });
 
-test("decode() marks a list over a limit and keeps the dynamic table right", () => {
+test("decode() flags a list that exceeds a limit and keeps the dynamic table in sync", () => {
   const hpack = decoder({ maxFields: 4 });
   const block = concatBytes([...Array.from({ length: 5 }, () => hex("82")), hex("40 01 61 01 62")]);
   const list = hpack.decode(block, 0, block.length);
   assert.ok(list?.isOverLimit);
   assert.equal(list.fields.length, 0);
-  assert.deepEqual(decode(hpack, hex("be")), ["a: b"], "the insertion behind the limit counts");
+  assert.deepEqual(
+    decode(hpack, hex("be")),
+    ["a: b"],
+    "an insertion after the limit was exceeded still applies",
+  );
 });
 
-test("decode() ends the connection at twice a limit, by fields and by bytes", () => {
+test("decode() fails the connection at twice the field limit or byte limit", () => {
   const fields = concatBytes(Array.from({ length: 9 }, () => hex("82")));
   assert.equal(failure(fields, decoder({ maxFields: 4 })), ErrorCode.ENHANCE_YOUR_CALM);
   const long = literal("a", "x".repeat(3_000));
@@ -244,24 +249,29 @@ test("decode() ends the connection at twice a limit, by fields and by bytes", ()
   assert.ok(decoder({ maxListBytes: 2_000 }).decode(long, 0, long.length)?.isOverLimit);
 });
 
-test("decode() refuses a string by its length before it looks at the bytes", () => {
-  // 2^21 announced and not there: reported as cut, without an allocation of that size.
+test("decode() rejects a string by its declared length before reading its bytes", () => {
+  // The string declares 2^21 bytes that are absent. It is reported as truncated, without allocating
+  // that size.
   assert.equal(failure(hex("00 7f 80 80 80 01")), ErrorCode.COMPRESSION_ERROR);
 });
 
-test("decode() gives the same object for a repeated block until the table changes", () => {
+test("decode() returns the same object for a repeated block until the table changes", () => {
   const hpack = decoder();
   const block = hex("82 86 84");
   const first = hpack.decode(block, 0, block.length);
   assert.equal(hpack.decode(block, 0, block.length), first);
   const copy = block.slice();
-  assert.equal(hpack.decode(copy, 0, copy.length), first, "by content, not by identity");
+  assert.equal(
+    hpack.decode(copy, 0, copy.length),
+    first,
+    "blocks are compared by content, not identity",
+  );
   decode(hpack, hex("40 01 61 01 62"));
   assert.notEqual(hpack.decode(block, 0, block.length), first);
 });
 
-test("decode() never takes an old meaning of a block from its memory", () => {
-  // The same byte means another field after each insertion.
+test("decode() never returns a stale cached result", () => {
+  // The same index refers to a different field after each insertion.
   const hpack = decoder();
   for (let i = 0; i < 100; i++) {
     const insert = concatBytes([hex("40 01 61 03"), ascii(String(100 + i))]);
@@ -272,7 +282,7 @@ test("decode() never takes an old meaning of a block from its memory", () => {
   }
 });
 
-test("decode() keeps what it remembers apart from the caller's bytes", () => {
+test("decode() caches a copy of the caller's bytes", () => {
   const hpack = decoder();
   const block = concatBytes([literal("a", "one")]);
   decode(hpack, block);
@@ -325,7 +335,7 @@ test("decode() agrees with a naive model on random blocks", () => {
   }
 });
 
-test("decode() ends on any input without a throw", () => {
+test("decode() terminates without throwing on any input", () => {
   const seed = 99;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 3_000; round++) {

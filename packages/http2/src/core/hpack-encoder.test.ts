@@ -18,7 +18,7 @@ test("encodeHeaderBlock() uses the static table and never a dynamic one", () => 
   assert.equal(encodeHeaderBlock([["content-type", "application/grpc"]])[0], 0x0f);
 });
 
-test("encodeHeaderBlock() writes what a decoder without a table reads", () => {
+test("encodeHeaderBlock() output can be decoded without a dynamic table", () => {
   const fields: [string, string][] = [
     [":path", "/a/b"],
     [":status", "418"],
@@ -36,7 +36,7 @@ test("HeaderBlockWriter.secretField() marks the field as never indexed", () => {
   assert.deepEqual(decode(block), [["token", "abc"]]);
 });
 
-test("HeaderBlockWriter joins encoded fields with new ones", () => {
+test("HeaderBlockWriter combines pre-encoded fields with new ones", () => {
   const writer = new HeaderBlockWriter(4);
   writer.raw(encodeHeaderBlock([["a", "1"]]));
   writer.field("b", "2");
@@ -48,6 +48,6 @@ test("HeaderBlockWriter joins encoded fields with new ones", () => {
   assert.equal(writer.length, 0);
 });
 
-test("HeaderBlockWriter.field() refuses text that is not latin1", () => {
+test("HeaderBlockWriter.field() rejects strings that are not latin1", () => {
   assert.throws(() => new HeaderBlockWriter().field("a", "\u0100"), AssertionError);
 });

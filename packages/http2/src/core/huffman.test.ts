@@ -10,7 +10,7 @@ function decode(source: Uint8Array, capacity = 4096): string | number {
   return length < 0 ? length : Buffer.from(target.subarray(0, length)).toString("latin1");
 }
 
-test("decodeHuffman() gives the strings of RFC 7541 appendix C.4 and C.6", () => {
+test("decodeHuffman() decodes the examples in RFC 7541 appendix C.4 and C.6", () => {
   const examples: [string, string][] = [
     ["f1e3 c2e5 f23a 6ba0 ab90 f4ff", "www.example.com"],
     ["a8eb 1064 9cbf", "no-cache"],
@@ -30,21 +30,21 @@ test("decodeHuffman() gives the strings of RFC 7541 appendix C.4 and C.6", () =>
   for (const [encoded, text] of examples) assert.equal(decode(hex(encoded)), text);
 });
 
-test("decodeHuffman() refuses EOS, padding over 7 bits and padding with zeros (RFC 7541 5.2)", () => {
+test("decodeHuffman() rejects EOS, padding over 7 bits and padding with zeros (RFC 7541 5.2)", () => {
   assert.equal(decode(hex("ff ff ff fc")), -1, "EOS and six bits of padding");
   assert.equal(decode(hex("ff")), -1, "eight bits of padding");
-  assert.equal(decode(hex("1c 64 ff")), -1, "a whole byte of padding behind a symbol");
+  assert.equal(decode(hex("1c 64 ff")), -1, "a whole byte of padding after a symbol");
   assert.equal(decode(hex("18")), -1, "'a' padded with zeros");
   assert.equal(decode(hex("1f")), "a");
   assert.equal(decode(new Uint8Array(0)), "");
 });
 
-test("decodeHuffman() gives -2 when the target is full", () => {
+test("decodeHuffman() returns -2 when the target is full", () => {
   assert.equal(decode(hex("f1e3 c2e5 f23a 6ba0 ab90 f4ff"), 14), -2);
   assert.equal(decode(hex("f1e3 c2e5 f23a 6ba0 ab90 f4ff"), 15), "www.example.com");
 });
 
-/** The canonical code of the lengths, as bit strings. */
+/** Builds the canonical Huffman codes from the code lengths, as bit strings. */
 function canonicalCodes(): string[] {
   const codes: string[] = [];
   let next = 0;
@@ -84,7 +84,7 @@ test("decodeHuffman() inverts encoding for every byte and for random strings", (
   }
 });
 
-test("decodeHuffman() ends on any input without a throw", () => {
+test("decodeHuffman() terminates without throwing on any input", () => {
   const seed = 7;
   const random = new SeededRandom(seed);
   const target = new Uint8Array(256);

@@ -3,13 +3,16 @@ import { test } from "node:test";
 import { KeepAlive } from "./keep-alive.ts";
 import { completeLimits } from "./limits.ts";
 
-/** A ping after 10 seconds of silence, the end 5 seconds after it; the clock starts at 100 s. */
+/**
+ * Creates a KeepAlive that pings after 10 idle seconds and times out 5 seconds later. The clock
+ * starts at 100 s.
+ */
 function make(): KeepAlive {
   const limits = completeLimits({ keepaliveIntervalMs: 10_000, keepaliveTimeoutMs: 5_000 });
   return new KeepAlive(limits, 100_000);
 }
 
-test("KeepAlive pings after a silent interval and gives up when nothing answers in time", () => {
+test("KeepAlive pings after an idle interval and times out if there is no response", () => {
   const keepAlive = make();
   assert.equal(keepAlive.check(109_999, true), "nothing");
   assert.equal(keepAlive.check(110_000, true), "ping");
@@ -17,15 +20,15 @@ test("KeepAlive pings after a silent interval and gives up when nothing answers 
   assert.equal(keepAlive.check(115_000, true), "give up");
 });
 
-test("KeepAlive takes any later byte as the answer", () => {
+test("KeepAlive treats any later byte as a response", () => {
   const keepAlive = make();
   assert.equal(keepAlive.check(110_000, true), "ping");
   keepAlive.receivedMs = 110_001;
   assert.equal(keepAlive.check(115_000, true), "nothing");
-  assert.equal(keepAlive.check(120_001, true), "ping", "an interval after the byte");
+  assert.equal(keepAlive.check(120_001, true), "ping", "pings again one interval after the byte");
 });
 
-test("KeepAlive believes an acknowledgement within the millisecond of its ping", () => {
+test("KeepAlive accepts an acknowledgement in the same millisecond as the ping", () => {
   const keepAlive = make();
   assert.equal(keepAlive.check(110_000, true), "ping");
   keepAlive.receivedMs = 110_000;
@@ -33,7 +36,7 @@ test("KeepAlive believes an acknowledgement within the millisecond of its ping",
   assert.equal(keepAlive.check(115_000, true), "nothing");
 });
 
-test("KeepAlive without leave to ping waits, and pings as soon as it may", () => {
+test("KeepAlive waits while pings are not allowed, and pings as soon as they are", () => {
   const keepAlive = make();
   assert.equal(keepAlive.check(150_000, false), "nothing");
   assert.equal(keepAlive.check(151_000, true), "ping");

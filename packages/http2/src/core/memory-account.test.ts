@@ -13,7 +13,7 @@ function make(limitBytes: number): {
   return { budget, account: new MemoryAccount(budget, sink), exceeded };
 }
 
-test("MemoryAccount tells when the budget is passed by what it takes, not by what it gives back", () => {
+test("MemoryAccount reports an exceeded budget on a charge, but not on a release", () => {
   const { budget, account, exceeded } = make(100);
   account.charge(100);
   assert.deepEqual(exceeded, []);
@@ -24,7 +24,7 @@ test("MemoryAccount tells when the budget is passed by what it takes, not by wha
   assert.equal(budget.usedBytes, 140);
 });
 
-test("MemoryAccount charges output in flight once, however often the socket is slow", () => {
+test("MemoryAccount charges in-flight output once, however often the socket blocks", () => {
   const { budget, account } = make(1_000);
   account.chargeOutput(300);
   account.chargeOutput(500);
@@ -35,7 +35,7 @@ test("MemoryAccount charges output in flight once, however often the socket is s
   assert.equal(budget.usedBytes, 200);
 });
 
-test("MemoryAccount charges the input that is kept, as it grows and shrinks", () => {
+test("MemoryAccount tracks buffered input as it grows and shrinks", () => {
   const { budget, account, exceeded } = make(100);
   account.setInput(80);
   account.setInput(30);
@@ -46,7 +46,7 @@ test("MemoryAccount charges the input that is kept, as it grows and shrinks", ()
   assert.equal(budget.usedBytes, 0);
 });
 
-test("MemoryAccount gives everything back at the end, and leaves the other connections' share", () => {
+test("MemoryAccount releases everything on close, without affecting other connections", () => {
   const { budget, account } = make(10_000);
   budget.usedBytes = 7;
   account.charge(1_000);
@@ -54,6 +54,6 @@ test("MemoryAccount gives everything back at the end, and leaves the other conne
   account.close(1_000);
   assert.equal(budget.usedBytes, 7);
   account.returnOutput();
-  assert.equal(budget.usedBytes, 7, "output that is written after the end");
+  assert.equal(budget.usedBytes, 7, "output flushed after close is not released again");
   assert.throws(() => account.close(8), /released twice/);
 });

@@ -1,4 +1,4 @@
-/** The ranges of all values are in rfc9113-frames.test.ts. */
+/** The valid range of each setting is tested in rfc9113-frames.test.ts. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -6,7 +6,7 @@ import { GrpcRoutes } from "../grpc/routes.ts";
 import { DATA, settings, windowUpdate } from "../testing/frames.ts";
 import { ServerHarness } from "../testing/server-harness.ts";
 
-test("PeerSettings keeps our DATA frames at 64 KiB where the peer would take more", () => {
+test("PeerSettings caps outgoing DATA frames at 64 KiB even if the peer allows more", () => {
   const routes = new GrpcRoutes();
   routes.unary("/test.Page/Get", (_request, call) => call.respond(new Uint8Array(200_000)));
   const harness = new ServerHarness({ routes });

@@ -1,4 +1,6 @@
-/** Credit and memory under honest and under hungry clients that respect their windows. */
+/**
+ * Tests receive windows and memory use with moderate and greedy clients that respect flow control.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +19,10 @@ import { echoRoutes, ServerHarness } from "../testing/server-harness.ts";
 
 const MIB = 1024 * 1024;
 
-/** A client that sends many messages at once, round robin, and never more than it may. */
+/**
+ * Simulates a client that sends many messages concurrently, round-robin, within its flow-control
+ * windows.
+ */
 function upload(options: { messages: number; messageBytes: number; seed: number }): {
   harness: ServerHarness;
   peakBytes: number;
@@ -76,7 +81,7 @@ function statuses(harness: ServerHarness, messages: number): Map<string, number>
   return counts;
 }
 
-test("a hundred large messages at once all arrive, within the memory of the connection", () => {
+test("a hundred concurrent large messages all arrive within the connection's memory limit", () => {
   const seed = 11;
   const { harness, peakBytes } = upload({ messages: 100, messageBytes: 1_500_000, seed });
   assert.deepEqual([...statuses(harness, 100)], [["9", 100]], `seed ${seed}`);
@@ -84,7 +89,7 @@ test("a hundred large messages at once all arrive, within the memory of the conn
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
-test("many more than fit: each one is answered, some with ResourceExhausted, nobody hangs", () => {
+test("when messages exceed memory, every call gets a response, some with ResourceExhausted", () => {
   const seed = 12;
   const { harness, peakBytes } = upload({ messages: 400, messageBytes: 300_000, seed });
   const counts = statuses(harness, 400);
@@ -94,7 +99,7 @@ test("many more than fit: each one is answered, some with ResourceExhausted, nob
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
-test("small messages cost one WINDOW_UPDATE for each half of the connection's window", () => {
+test("small messages cause one WINDOW_UPDATE per half of the connection window", () => {
   const harness = new ServerHarness({ routes: echoRoutes() });
   harness.send(windowUpdate(0, 1 << 30));
   const body = new Uint8Array(1_000);

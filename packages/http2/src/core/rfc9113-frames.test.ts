@@ -1,6 +1,6 @@
 /**
- * RFC 9113 sections 3, 4 and 6, rule by rule, on the server's connection: how it begins, frame
- * sizes, and each frame type. Section numbers lead the names.
+ * Tests each rule in RFC 9113 sections 3, 4 and 6 on a server connection: connection setup, frame
+ * sizes and each frame type. Test titles start with the section number.
  */
 
 import assert from "node:assert/strict";
@@ -50,7 +50,7 @@ function assertGoaway(harness: ServerHarness, code: number): void {
   assert.ok(harness.isEndedTold);
   const before = harness.seen.length;
   harness.send(frame(PING, 0, 0, new Uint8Array(8)));
-  assert.equal(harness.seen.length, before, "nothing is handled after the end");
+  assert.equal(harness.seen.length, before, "no frame is handled after the connection closes");
 }
 
 function assertResponses(harness: ServerHarness, id = 1): void {
@@ -59,20 +59,20 @@ function assertResponses(harness: ServerHarness, id = 1): void {
   assert.equal(harness.connection.isEnded, false);
 }
 
-// ---- 3. Starting.
+// ---- 3. Connection setup.
 
 test("3.4: the server's first frame is SETTINGS, without waiting for the client", () => {
   const harness = peer({ isRaw: true });
   assert.equal(harness.take()[0]!.type, SETTINGS);
 });
 
-test("3.4: the preface may come in any pieces", () => {
+test("3.4: the preface may arrive in chunks of any size", () => {
   const harness = peer({ isRaw: true });
   for (const byte of concatBytes([PREFACE, settings()])) harness.send(Uint8Array.of(byte));
   assertResponses(harness);
 });
 
-test("3.4: an invalid preface ends the connection", () => {
+test("3.4: an invalid preface closes the connection", () => {
   const harness = peer({ isRaw: true });
   harness.send(ascii("INVALID CONNECTION PREFACE\r\n\r\n"));
   assert.equal(harness.connection.endCode, ErrorCode.PROTOCOL_ERROR);
@@ -132,7 +132,7 @@ test("4.2: a frame over SETTINGS_MAX_FRAME_SIZE is a connection error FRAME_SIZE
   }
 });
 
-test("4.2: the size is judged by the frame's header alone", () => {
+test("4.2: the frame size is checked from the frame header alone", () => {
   const harness = peer();
   harness.send(frame(DATA, 0, 1, new Uint8Array(0), 16_385));
   assertGoaway(harness, ErrorCode.FRAME_SIZE_ERROR);
@@ -183,7 +183,8 @@ test("6.1: padding as long as the payload is a connection error PROTOCOL_ERROR",
     const harness = peer();
     harness.open(1, BIDI);
     harness.send(frame(DATA, PADDED, 1, payload));
-    if (payload[0] === 4) assert.equal(harness.connection.isEnded, false, "all padding is legal");
+    if (payload[0] === 4)
+      assert.equal(harness.connection.isEnded, false, "a payload of only padding is legal");
     else assertGoaway(harness, ErrorCode.PROTOCOL_ERROR);
   }
 });
@@ -213,7 +214,7 @@ test("6.2: HEADERS with more padding than payload is a connection error PROTOCOL
   assertGoaway(harness, ErrorCode.PROTOCOL_ERROR);
 });
 
-test("6.2: HEADERS too short for its own fields is a connection error FRAME_SIZE_ERROR", () => {
+test("6.2: HEADERS too short for its flagged fields is a connection error FRAME_SIZE_ERROR", () => {
   for (const [flags, payload] of [
     [PADDED, ""],
     [PRIORITY_FLAG, "000000 00"],
@@ -224,7 +225,7 @@ test("6.2: HEADERS too short for its own fields is a connection error FRAME_SIZE
   }
 });
 
-test("6.2: HEADERS that depends on itself ends the connection (made-you-reset)", () => {
+test("6.2: HEADERS that depends on itself closes the connection (made-you-reset)", () => {
   const harness = peer();
   const payload = concatBytes([hex("00000001 0f"), encodeHeaderBlock(grpcFields(UNARY))]);
   harness.send(frame(HEADERS, PRIORITY_FLAG | END_HEADERS, 1, payload));
@@ -233,7 +234,7 @@ test("6.2: HEADERS that depends on itself ends the connection (made-you-reset)",
 
 // ---- 6.3 PRIORITY.
 
-test("6.3: PRIORITY is accepted in any stream state and forgotten", () => {
+test("6.3: PRIORITY is accepted in any stream state and ignored", () => {
   const harness = peer();
   const priority = (id: number): Uint8Array => frame(PRIORITY, 0, id, hex("00000000 0f"));
   harness.send(priority(1), priority(99));
@@ -250,13 +251,13 @@ test("6.3: PRIORITY on stream 0 is a connection error PROTOCOL_ERROR", () => {
   assertGoaway(harness, ErrorCode.PROTOCOL_ERROR);
 });
 
-test("6.3: PRIORITY of wrong length on an idle stream ends the connection", () => {
+test("6.3: PRIORITY of wrong length on an idle stream closes the connection", () => {
   const harness = peer();
   harness.send(frame(PRIORITY, 0, 1, hex("80000001")));
   assertGoaway(harness, ErrorCode.FRAME_SIZE_ERROR);
 });
 
-test("6.3: PRIORITY of wrong length, or on itself, resets a waiting and ends a running call", () => {
+test("6.3: wrong-length or self-dependent PRIORITY resets the stream, and closes the connection if a handler is running", () => {
   for (const [payload, code] of [
     [hex("80000001"), ErrorCode.FRAME_SIZE_ERROR],
     [hex("00000001 0f"), ErrorCode.PROTOCOL_ERROR],
@@ -293,7 +294,7 @@ test("6.4: RST_STREAM of wrong length is a connection error FRAME_SIZE_ERROR", (
   }
 });
 
-test("6.4: RST_STREAM ends its call and nothing else", () => {
+test("6.4: RST_STREAM cancels only the call on that stream", () => {
   const harness = peer();
   harness.open(1, BIDI).send(reset(1, ErrorCode.CANCEL));
   assert.equal(harness.connection.streams.size, 0);
@@ -314,7 +315,7 @@ test("6.5: SETTINGS on a stream is a connection error PROTOCOL_ERROR", () => {
   assertGoaway(harness, ErrorCode.PROTOCOL_ERROR);
 });
 
-test("6.5: SETTINGS of a length that is no multiple of 6 is FRAME_SIZE_ERROR", () => {
+test("6.5: SETTINGS whose length is not a multiple of 6 is FRAME_SIZE_ERROR", () => {
   const harness = peer();
   harness.send(frame(SETTINGS, 0, 0, new Uint8Array(3)));
   assertGoaway(harness, ErrorCode.FRAME_SIZE_ERROR);
@@ -326,7 +327,7 @@ test("6.5: an acknowledgement with a payload is FRAME_SIZE_ERROR", () => {
   assertGoaway(harness, ErrorCode.FRAME_SIZE_ERROR);
 });
 
-test("6.5.2: values out of range end the connection with the right code", () => {
+test("6.5.2: out-of-range values close the connection with the right code", () => {
   const cases: [number, number, number][] = [
     [2, 2, ErrorCode.PROTOCOL_ERROR],
     [4, 0x8000_0000, ErrorCode.FLOW_CONTROL_ERROR],
@@ -341,7 +342,7 @@ test("6.5.2: values out of range end the connection with the right code", () => 
   }
 });
 
-test("6.5.2: the limits of each value are accepted", () => {
+test("6.5.2: the boundary values of each setting are accepted", () => {
   const harness = peer();
   harness.send(
     settings([1, 0], [2, 0], [2, 1], [3, 0], [4, 0x7fff_ffff], [5, 16_384], [5, 0xff_ffff], [6, 0]),
@@ -356,7 +357,7 @@ test("6.5.2: an unknown setting is ignored", () => {
   assertResponses(harness);
 });
 
-test("6.5.3: values are applied in their order, before the acknowledgement", () => {
+test("6.5.3: values are applied in order, before the acknowledgement", () => {
   const harness = peer();
   harness.send(settings([4, 100], [4, 6]));
   harness.request(1, UNARY, ascii("longer than one byte"));
@@ -365,7 +366,7 @@ test("6.5.3: values are applied in their order, before the acknowledgement", () 
   assert.ok(lines.includes("DATA 1 6 bytes"), lines.join("\n"));
 });
 
-test("6.5.3: what waited for a larger window or frame size follows the acknowledgement", () => {
+test("6.5.3: data unblocked by a larger window or frame size is sent after the acknowledgement", () => {
   const harness = peer();
   harness.send(settings([4, 6]));
   harness.request(1, "/test.Echo/Repeat", new Uint8Array(9_995));
@@ -396,7 +397,7 @@ test("6.6: PUSH_PROMISE from a client is a connection error PROTOCOL_ERROR", () 
 
 // ---- 6.7 PING.
 
-test("6.7: PING is answered with the same payload; its acknowledgement is not", () => {
+test("6.7: PING is acknowledged with the same payload, and a PING ACK gets no reply", () => {
   const harness = peer();
   const payload = ascii("h2spec!!");
   harness.send(frame(PING, 0, 0, payload));
@@ -407,7 +408,7 @@ test("6.7: PING is answered with the same payload; its acknowledgement is not", 
   assert.deepEqual(harness.lines(), []);
 });
 
-test("6.7: after a silent interval we ping, and give the connection up without an answer", () => {
+test("6.7: the server pings after an idle interval and closes the connection if there is no response", () => {
   const limits = { keepaliveIntervalMs: 10_000, keepaliveTimeoutMs: 5_000 };
   const answering = peer({ limits });
   for (let round = 0; round < 3; round++) {
@@ -453,7 +454,7 @@ test("6.8: GOAWAY that is too short is FRAME_SIZE_ERROR", () => {
   assertGoaway(harness, ErrorCode.FRAME_SIZE_ERROR);
 });
 
-test("6.8: after the client's GOAWAY open calls go on, then the connection ends", () => {
+test("6.8: after the client's GOAWAY, open calls finish and then the connection closes", () => {
   const harness = peer();
   harness.open(1, BIDI);
   harness.send(frame(GOAWAY, 0, 0, concatBytes([uint32(0), uint32(0), ascii("bye")])));
@@ -464,7 +465,7 @@ test("6.8: after the client's GOAWAY open calls go on, then the connection ends"
   assert.ok(harness.isEndedTold);
 });
 
-test("6.8: our GOAWAY names the highest stream that we looked at", () => {
+test("6.8: the server's GOAWAY carries the highest stream ID that it processed", () => {
   const harness = peer();
   assertResponses(harness, 1);
   assertResponses(harness, 7);
@@ -472,7 +473,7 @@ test("6.8: our GOAWAY names the highest stream that we looked at", () => {
   assert.equal(harness.seen.at(-1)!.lastId, 7);
 });
 
-test("6.8: a drain is announced first, then names the last stream, then ends", () => {
+test("6.8: a drain sends a warning GOAWAY, then one with the last stream ID, then closes", () => {
   const harness = peer();
   harness.open(1, BIDI);
   harness.take();
@@ -484,13 +485,13 @@ test("6.8: a drain is announced first, then names the last stream, then ends", (
   harness.send(frame(PING, ACK, 0, ping!.payload));
   assert.equal(harness.take()[0]!.lastId, 3);
   harness.request(5, UNARY);
-  assert.deepEqual(harness.lines(), [], "a stream that crossed the GOAWAY is not looked at");
+  assert.deepEqual(harness.lines(), [], "a stream that raced with the GOAWAY is ignored");
   harness.send(frame(DATA, END_STREAM, 1, message(ascii("last"))));
   assert.equal(harness.field(1, "grpc-status"), "0");
   assert.equal(harness.goawayCode, ErrorCode.NO_ERROR);
 });
 
-test("6.8: a drain does not wait for a client that does not answer pings", () => {
+test("6.8: a drain does not wait for a client that does not acknowledge pings", () => {
   const harness = peer();
   harness.server.drain();
   harness.advance(2_000);
@@ -505,7 +506,7 @@ test("6.9: an increment of 0 on the connection is a connection error PROTOCOL_ER
   assertGoaway(harness, ErrorCode.PROTOCOL_ERROR);
 });
 
-test("6.9: an increment of 0 on a stream is a stream error, and ends a running call", () => {
+test("6.9: an increment of 0 on a stream is a stream error, and closes the connection if a handler is running", () => {
   const waiting = peer();
   waiting.open(1, UNARY).send(windowUpdate(1, 0));
   assert.equal(waiting.resetCode(1), ErrorCode.PROTOCOL_ERROR);
@@ -537,7 +538,7 @@ test("6.9: WINDOW_UPDATE on a closed stream is ignored", () => {
   assertResponses(harness, 3);
 });
 
-test("6.9.1: DATA is not sent beyond the stream's window, and goes on when it grows", () => {
+test("6.9.1: DATA is not sent beyond the stream's window, and resumes when it grows", () => {
   const harness = peer();
   harness.send(settings([4, 1]));
   harness.request(1, UNARY, ascii("abc"));
@@ -599,17 +600,18 @@ test("6.9.2: SETTINGS that push a window over 2^31-1 are FLOW_CONTROL_ERROR", ()
   assertGoaway(harness, ErrorCode.FLOW_CONTROL_ERROR);
 });
 
-test("6.9.2: the same SETTINGS are fine once that stream is gone", () => {
+test("6.9.2: a maximal initial window is accepted once the stream that would overflow is closed", () => {
   const harness = peer();
   harness.open(1, BIDI).send(windowUpdate(1, 0x7fff_0000), reset(1, ErrorCode.CANCEL));
   harness.send(settings([4, 0x7fff_ffff]));
   assertResponses(harness, 3);
 });
 
-test("6.9: DATA beyond the window that we gave is FLOW_CONTROL_ERROR", () => {
+test("6.9: DATA beyond the advertised window is FLOW_CONTROL_ERROR", () => {
   const stream = peer({ limits: { requestStallTimeoutMs: 1e9 } });
   stream.open(1, UNARY);
-  // An endless message: credit is given only when its length is known, and that is hidden here.
+  // Declare a 1 MiB message, fill the window that the server grants for it, then send one more
+  // frame.
   const big = frame(DATA, 0, 1, new Uint8Array(16_384).fill(255));
   stream.send(frame(DATA, 0, 1, hex("00 00 0f ff ff")));
   const grants = stream.take().filter((seen) => seen.type === WINDOW_UPDATE && seen.id === 1);
@@ -622,7 +624,7 @@ test("6.9: DATA beyond the window that we gave is FLOW_CONTROL_ERROR", () => {
 
 // ---- 6.10 CONTINUATION.
 
-test("6.10: a header block in several CONTINUATION frames is put together", () => {
+test("6.10: a header block split across CONTINUATION frames is reassembled", () => {
   const harness = peer();
   const block = encodeHeaderBlock(grpcFields(UNARY));
   harness.send(

@@ -1,4 +1,4 @@
-/** RFC 9113 sections 5 and 8, rule by rule: states of streams, and well-formed requests. */
+/** Tests each rule in RFC 9113 sections 5 and 8: stream states and well-formed requests. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -28,7 +28,10 @@ const UNARY = "/test.Echo/Unary";
 const BIDI = "/test.Echo/Bidi";
 const END = END_HEADERS | END_STREAM;
 
-/** Plain HTTP requests get a body, so that streams can be held open by flow control. */
+/**
+ * Creates a server that responds to plain HTTP requests with a body, so that flow control can hold
+ * streams open.
+ */
 function peer(options: HarnessOptions = {}): ServerHarness {
   return new ServerHarness({
     routes: echoRoutes(),
@@ -74,7 +77,7 @@ test("5.1 half-closed (remote): DATA and HEADERS are STREAM_CLOSED", () => {
     const harness = peer();
     harness.send(settings([4, 0]), headers(1, GET, END), bad);
     assert.equal(harness.resetCode(1), ErrorCode.STREAM_CLOSED);
-    assert.equal(harness.goawayCode, -1, "other requests go on");
+    assert.equal(harness.goawayCode, -1, "the connection stays open for other requests");
   }
 });
 
@@ -89,7 +92,7 @@ test("5.1 half-closed (remote): WINDOW_UPDATE and PRIORITY are accepted", () => 
   assert.deepEqual(harness.data(1), ascii("ok"));
 });
 
-test("5.1 closed by our answer: DATA and HEADERS are STREAM_CLOSED", () => {
+test("5.1 closed by the server's response: DATA and HEADERS are STREAM_CLOSED", () => {
   for (const bad of [frame(DATA, END_STREAM, 1, ascii("x")), headers(1, GET, END)]) {
     const harness = peer().send(headers(1, GET, END));
     assert.equal(harness.seen.at(-1)!.endStream, true);
@@ -105,7 +108,7 @@ test("5.1 closed by the client's reset: DATA and HEADERS are STREAM_CLOSED", () 
   }
 });
 
-test("5.1 closed by us: what the client had under way is dropped without an error", () => {
+test("5.1 closed by the server: the client's in-flight frames are dropped without an error", () => {
   const harness = peer();
   harness.open(1, "/test.Echo/Unknown");
   assert.equal(harness.field(1, "grpc-status"), "12");
@@ -113,7 +116,11 @@ test("5.1 closed by us: what the client had under way is dropped without an erro
   harness.send(frame(DATA, 0, 1, message(ascii("late"))), headers(1, [["late", "trailer"]], END));
   assertResponses(harness, 3);
   harness.send(frame(DATA, 0, 1, ascii("x")));
-  assert.equal(harness.goawayCode, ErrorCode.STREAM_CLOSED, "after its end it is closed for good");
+  assert.equal(
+    harness.goawayCode,
+    ErrorCode.STREAM_CLOSED,
+    "frames after the client's END_STREAM are an error",
+  );
 });
 
 test("5.1: PRIORITY, RST_STREAM and WINDOW_UPDATE on a closed stream are accepted", () => {
@@ -141,7 +148,7 @@ test("5.1.1: a new stream must have a higher identifier than any before", () => 
   assert.equal(harness.goawayCode, ErrorCode.PROTOCOL_ERROR);
 });
 
-test("5.1.1: from 75 % of 2^31 on the connection drains", () => {
+test("5.1.1: the connection drains when stream IDs reach 75% of 2^31", () => {
   const harness = peer({ limits: { maxStreamId: 9 } });
   assertResponses(harness, 7);
   assert.equal(harness.server.isDraining, false);
@@ -158,7 +165,7 @@ test("5.1.2: a stream above SETTINGS_MAX_CONCURRENT_STREAMS is refused", () => {
   harness.send(frame(DATA, END_STREAM, 5, message(ascii("dropped"))));
   harness.send(frame(DATA, END_STREAM, 1, message(ascii("a"))));
   harness.open(7, BIDI);
-  assert.equal(harness.resetCode(7), -1, "there is room again");
+  assert.equal(harness.resetCode(7), -1, "a stream slot is free again");
 });
 
 // ---- 5.4 Errors.
@@ -170,7 +177,7 @@ test("5.4.1: a connection error sends GOAWAY with its code and handles nothing m
   assert.equal(harness.counters.streamsOpened, 0);
 });
 
-test("5.4.2: a stream error before the handler runs leaves the connection alone", () => {
+test("5.4.2: a stream error before the handler runs does not close the connection", () => {
   const harness = peer();
   harness.send(headers(1, grpcFields(UNARY, [["content-length", "3"]])));
   harness.send(frame(DATA, END_STREAM, 1, message(ascii("no"))));
@@ -207,7 +214,7 @@ test("8.1: trailers with a pseudo-header are malformed", () => {
   assert.equal(harness.resetCode(1), ErrorCode.PROTOCOL_ERROR);
 });
 
-test("8.1.1: content-length must equal the DATA, with one frame, with several, with none", () => {
+test("8.1.1: content-length must match the body length, for zero, one or several DATA frames", () => {
   const body = message(ascii("abc"));
   const request = (length: number): Uint8Array =>
     headers(1, grpcFields(UNARY, [["content-length", String(length)]]));
@@ -233,7 +240,7 @@ test("8.1.1: content-length must equal the DATA, with one frame, with several, w
 
 // ---- 8.2 Fields.
 
-/** A raw literal, as our own encoder would refuse or lower-case it. */
+/** Encodes the fields as raw literals, because Kvorum's encoder would reject or lowercase them. */
 function rawHeaders(...fields: readonly (readonly [string, string])[]): Uint8Array {
   const parts: Uint8Array[] = [];
   for (const [name, value] of fields) {
@@ -260,13 +267,13 @@ test("8.2.1: names with upper case, spaces, controls, colons or high bytes are m
   }
 });
 
-test("8.2.1: values with NUL, CR or LF, or with blanks at either end, are malformed", () => {
+test("8.2.1: values with NUL, CR or LF, or with leading or trailing whitespace, are malformed", () => {
   for (const value of ["a\0b", "a\rb", "a\nb", " a", "a ", "\ta", "a\t"]) {
     assertMalformed([...GET, ["x", value]], JSON.stringify(value));
   }
 });
 
-test("8.2.1: other values are passed on as they are", () => {
+test("8.2.1: other values are passed through unchanged", () => {
   const harness = peer().send(rawHeaders(...GET, ["x", "a b\u00ff\x01"]));
   assert.equal(harness.field(1, ":status"), "200");
 });
@@ -296,11 +303,11 @@ test("8.3: unknown and response pseudo-headers are malformed in a request", () =
   assertMalformed([...GET, [":", "x"]], "empty");
 });
 
-test("8.3: a pseudo-header behind an ordinary field is malformed", () => {
+test("8.3: a pseudo-header after a regular field is malformed", () => {
   assertMalformed([GET[0]!, GET[1]!, ["x", "y"], GET[2]!, GET[3]!], "order");
 });
 
-test("8.3.1: :method, :scheme and :path must be there once and not be empty", () => {
+test("8.3.1: :method, :scheme and :path must appear exactly once and be non-empty", () => {
   for (const missing of [":method", ":scheme", ":path"]) {
     assertMalformed(
       GET.filter(([name]) => name !== missing),

@@ -19,7 +19,7 @@ function make(): { time: FakeTime; wheel: TimerWheel } {
   return { time, wheel: new TimerWheel({ clock: time, timers: time }) };
 }
 
-test("TimerWheel fires never early and at most one slot and a turn late", () => {
+test("TimerWheel never fires early, and at most one slot plus one event-loop iteration late", () => {
   const { time, wheel } = make();
   const seed = 5;
   const random = new SeededRandom(seed);
@@ -37,10 +37,10 @@ test("TimerWheel fires never early and at most one slot and a turn late", () => 
     assert.ok(lateMs >= 0 && lateMs <= 21, `seed ${seed}: ${lateMs} ms late`);
   }
   assert.equal(wheel.count, 0);
-  assert.equal(time.waitingCount, 0, "an empty wheel asks for no timer");
+  assert.equal(time.waitingCount, 0, "an empty wheel schedules no timer");
 });
 
-test("stop() before the time and start() again move a timer", () => {
+test("stop() cancels a pending timer, and a second start() reschedules it", () => {
   const { time, wheel } = make();
   const probe = new Probe();
   wheel.start(probe, time.monotonicMs() + 100);
@@ -55,7 +55,7 @@ test("stop() before the time and start() again move a timer", () => {
   assert.equal(probe.firedMs.length, 1);
 });
 
-test("a timer may start itself and stop others while it fires", () => {
+test("a timer callback may restart its timer and stop others", () => {
   const { time, wheel } = make();
   const again = new Probe();
   const victim = new Probe();
@@ -63,7 +63,7 @@ test("a timer may start itself and stop others while it fires", () => {
     wheel.stop(victim);
     if (again.firedMs.length < 5) wheel.start(again, time.monotonicMs());
   };
-  // The later start is the first of its list.
+  // The timer that is started last is first in its slot's list.
   wheel.start(victim, time.monotonicMs() + 100);
   wheel.start(again, time.monotonicMs() + 100);
   time.advance(1_000);
@@ -71,7 +71,7 @@ test("a timer may start itself and stop others while it fires", () => {
   assert.deepEqual(victim.firedMs, []);
 });
 
-test("a clock that jumps over the whole wheel loses no timer", () => {
+test("no timer is lost when the clock jumps by more than a full rotation", () => {
   const { time, wheel } = make();
   const near = new Probe();
   const far = new Probe();

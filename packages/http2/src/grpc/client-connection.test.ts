@@ -1,4 +1,7 @@
-/** The client role on its own: requests as they leave, and servers of every kind. */
+/**
+ * Tests the client role in isolation: the frames that it sends, and how it handles well-behaved and
+ * faulty servers.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -35,7 +38,7 @@ const OK_HEAD: Fields = [
 ];
 const OK_TRAILERS: Fields = [["grpc-status", "0"]];
 
-test("a unary request leaves in HEADERS and one DATA that ends the stream", () => {
+test("a unary request is sent as HEADERS and one DATA frame with END_STREAM", () => {
   const harness = new ClientHarness();
   const { call } = harness.call("/etcdserverpb.KV/Put", {
     timeoutMs: 5_000,
@@ -51,7 +54,7 @@ test("a unary request leaves in HEADERS and one DATA that ends the stream", () =
   ]);
 });
 
-test("an answer ends its call with OK, once", () => {
+test("a response completes its call with OK exactly once", () => {
   const harness = new ClientHarness();
   const { call, log } = harness.call();
   call.sendLast(ascii("q"));
@@ -68,7 +71,7 @@ test("an answer ends its call with OK, once", () => {
   assert.equal(log.ends, 1);
 });
 
-test("messages go on coming wherever the window ends, within a prefix too", () => {
+test("messages keep arriving wherever the window runs out, even inside a length prefix", () => {
   const windowBytes = 65_535;
   for (let messageBytes = 1; messageBytes <= 90; messageBytes++) {
     const harness = new ClientHarness({ streamWindowBytes: windowBytes });
@@ -93,7 +96,7 @@ test("messages go on coming wherever the window ends, within a prefix too", () =
   }
 });
 
-test("a status in trailers only, or behind messages, fails the call", () => {
+test("an error status fails the call, in a trailers-only response or after messages", () => {
   const harness = new ClientHarness();
   const only = harness.call().log;
   const behind = harness.call().log;
@@ -118,14 +121,14 @@ test("a status in trailers only, or behind messages, fails the call", () => {
   assert.deepEqual(behind.messages, ["x"]);
 });
 
-test("informational responses are passed over", () => {
+test("informational responses are skipped", () => {
   const harness = new ClientHarness();
   const { log } = harness.call();
   harness.send(headers(1, [[":status", "103"]]), headers(1, OK_HEAD), headers(1, OK_TRAILERS, END));
   assert.equal(log.error, null);
 });
 
-test("answers that are not gRPC give the status that gRPC maps them to", () => {
+test("non-gRPC responses are mapped to the status that gRPC specifies", () => {
   const cases: [Fields, number, RegExp][] = [
     [[[":status", "404"]], 12, /unexpected HTTP status code received from server: 404/],
     [
@@ -157,7 +160,7 @@ test("answers that are not gRPC give the status that gRPC maps them to", () => {
   }
 });
 
-test("a stream that breaks the protocol fails its call and no other", () => {
+test("a protocol violation on a stream fails only that call", () => {
   const faults: Uint8Array[][] = [
     [frame(DATA, 0, 1, message(ascii("early")))],
     [headers(1, [["content-type", "application/grpc"]])],
@@ -184,7 +187,7 @@ test("a stream that breaks the protocol fails its call and no other", () => {
   }
 });
 
-test("faults of the whole connection end it, and all its calls with Unavailable", () => {
+test("connection errors close the connection and fail all its calls with Unavailable", () => {
   for (const fault of [
     frame(PUSH_PROMISE, END_HEADERS, 1, concatBytes([uint32(2), encodeHeaderBlock(OK_HEAD)])),
     headers(5, OK_HEAD),
@@ -200,7 +203,7 @@ test("faults of the whole connection end it, and all its calls with Unavailable"
     assert.ok(harness.isEndedTold);
     for (const log of logs) {
       assert.equal(log.error?.status, 14);
-      assert.equal(log.error?.isUnprocessed, false, "it may have been handled");
+      assert.equal(log.error?.isUnprocessed, false, "the server may have processed the call");
       assert.equal(log.ends, 1);
     }
     assert.equal(harness.memory.usedBytes, 0);
@@ -224,19 +227,19 @@ test("resets map to statuses; a refused stream is unprocessed", () => {
   }
 });
 
-test("a server that answers early and resets what it does not want is no fault", () => {
+test("an early response followed by RST_STREAM(NO_ERROR) is not a protocol error", () => {
   const harness = new ClientHarness();
   const { call, log } = harness.call();
   call.send(ascii("first of many"));
   harness.send(headers(1, [...OK_HEAD, ["grpc-status", "7"]], END), reset(1, ErrorCode.NO_ERROR));
   assert.equal(log.error?.status, 7);
   const frames = harness.take();
-  assert.equal(frames.at(-1)!.type, RST_STREAM, "we tell that nothing more will come");
+  assert.equal(frames.at(-1)!.type, RST_STREAM, "the client signals that it will send no more");
   assert.equal(call.send(ascii("more")), false);
   assert.equal(harness.connection.isEnded, false);
 });
 
-test("a canceled call is reset, and what comes later for it is dropped", () => {
+test("a canceled call is reset, and later frames for it are dropped", () => {
   const harness = new ClientHarness();
   const { call, log } = harness.call();
   call.sendLast(ascii("q"));
@@ -252,7 +255,7 @@ test("a canceled call is reset, and what comes later for it is dropped", () => {
   assert.equal(harness.connection.isEnded, false);
 });
 
-test("answers that come too late for thousands of calls disturb no other", () => {
+test("late responses to thousands of timed-out calls do not affect other calls", () => {
   const harness = new ClientHarness({ maxConcurrentStreams: 10_000 });
   harness.send(settings([3, 10_000]));
   const late = Array.from({ length: 3_000 }, () => harness.call("/t.S/M", { timeoutMs: 200 }));
@@ -267,7 +270,7 @@ test("answers that come too late for thousands of calls disturb no other", () =>
   assert.equal(log.error, null);
 });
 
-test("a deadline ends the call in time, also while it waits for a stream", () => {
+test("a deadline fails the call on time, even while it waits for a stream", () => {
   const harness = new ClientHarness();
   harness.send(settings([3, 1]));
   const first = harness.call("/t.S/M", { timeoutMs: 1_000 }).log;
@@ -293,7 +296,7 @@ test("a message over the receive limit fails its call before it is received", ()
   assert.equal(log.error?.message, "grpc: received message larger than max (101 vs. 100)");
 });
 
-test("held bytes give the server no credit until they are released", () => {
+test("held bytes do not replenish the flow-control window until they are released", () => {
   const harness = new ClientHarness();
   const { call } = harness.call();
   harness.send(headers(1, OK_HEAD));
@@ -308,7 +311,7 @@ test("held bytes give the server no credit until they are released", () => {
   assert.deepEqual(harness.take().map(describe), ["WINDOW_UPDATE 1 +50025"]);
 });
 
-test("keep-alive pings go out only while calls are open", () => {
+test("keep-alive pings are sent only while calls are open", () => {
   const harness = new ClientHarness({ keepaliveIntervalMs: 5_000, keepaliveTimeoutMs: 2_000 });
   harness.advance(20_000);
   assert.deepEqual(harness.take().map(describe), []);
@@ -321,7 +324,7 @@ test("keep-alive pings go out only while calls are open", () => {
   assert.ok(harness.isEndedTold);
 });
 
-test("no answer makes the client throw, and every call ends exactly once", () => {
+test("corrupt responses never make the client throw, and every call finishes exactly once", () => {
   const seed = 2_024;
   const random = new SeededRandom(seed);
   const response = concatBytes([

@@ -1,4 +1,4 @@
-/** Plain HTTP requests over HTTP/2: bodies, answers, and how either ends before its time. */
+/** Tests plain HTTP over HTTP/2: request bodies, responses, and early termination of either. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,7 +18,7 @@ import { GrpcRoutes } from "./routes.ts";
 
 const END = END_HEADERS | END_STREAM;
 
-test("plain HTTP requests reach the handler with their body, and may answer in parts", () => {
+test("plain HTTP: the handler receives the request body and can stream its response", () => {
   const harness = new ServerHarness({
     onHttpRequest: (call) => {
       assert.equal(call.method, "PUT");
@@ -53,7 +53,7 @@ test("plain HTTP requests reach the handler with their body, and may answer in p
   ]);
 });
 
-test("plain HTTP: a small body that is announced is in before it is answered", () => {
+test("plain HTTP: a small body with content-length is fully received before the response", () => {
   const harness = new ServerHarness({
     onHttpRequest: (call) => call.respond(400, [], ascii("no")),
   });
@@ -73,7 +73,7 @@ test("plain HTTP: a small body that is announced is in before it is answered", (
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
-test("plain HTTP: a cut answer has no end, and its handler is told", () => {
+test("plain HTTP: a reset response has no END_STREAM, and its handler is notified", () => {
   const calls: HttpCall[] = [];
   const reasons: string[] = [];
   const harness = new ServerHarness({
@@ -103,7 +103,7 @@ test("plain HTTP: a cut answer has no end, and its handler is told", () => {
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
-test("plain HTTP: a reader that pauses gets no more, and the rest when it goes on", () => {
+test("plain HTTP: a paused reader receives no chunks until it resumes", () => {
   const read: string[] = [];
   const calls: HttpCall[] = [];
   const harness = new ServerHarness({
@@ -134,7 +134,7 @@ test("plain HTTP: a reader that pauses gets no more, and the rest when it goes o
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
-test("plain HTTP: too large a body gets 413, a handler that throws 500, and the handler hears of it", () => {
+test("plain HTTP: an oversized body gets 413, a throwing handler 500, and the handler is notified", () => {
   const reported: string[] = [];
   const routes = new GrpcRoutes();
   const fields: Fields = [
@@ -159,7 +159,7 @@ test("plain HTTP: too large a body gets 413, a handler that throws 500, and the 
   assert.equal(harness.connection.memoryBytes, 0);
 });
 
-test("plain HTTP: a body unlike its length, or bad trailers, end that request alone", () => {
+test("plain HTTP: a content-length mismatch or bad trailers fail only that request", () => {
   const reported: string[] = [];
   const harness = new ServerHarness({
     onHttpRequest: (call) => {

@@ -1,4 +1,7 @@
-/** One gRPC call alone, on a fake of its connection: every limit at its edge, every end once. */
+/**
+ * Tests a single gRPC call on a fake connection: the boundary of each limit, and that a call
+ * completes exactly once however it finishes.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,14 +19,14 @@ const PATH = "/test.Alone/Call";
 const OK_HEAD = "HEADERS 1 :status=200 content-type=application/grpc";
 const OK_END = "HEADERS 1 grpc-status=0 end";
 
-/** Trailers only: what a call answers that fails before its response headers. */
+/** Formats the trailers-only response of a call that fails before sending response headers. */
 function failed(status: number, text: string): string {
   return `${OK_HEAD} grpc-status=${status} grpc-message=${text} end`;
 }
 
 const echo = new Route(PATH, { unary: (request, call) => call.respond(request) });
 
-/** A route whose handler keeps the call for the test. */
+/** Returns a route whose handler stores each call for the test to complete. */
 function keeping(): { route: Route; calls: UnaryCall[] } {
   const calls: UnaryCall[] = [];
   return { route: new Route(PATH, { unary: (_request, call) => calls.push(call) }), calls };
@@ -33,12 +36,12 @@ function streaming(handler: (call: StreamCall) => void = () => {}): Route {
   return new Route(PATH, { bidiStream: handler });
 }
 
-/** A DATA frame as the connection hands it on: in the middle of its input. */
+/** Delivers a DATA payload as the connection does: as a range within a larger input buffer. */
 function data(call: ServerCall, payload: Uint8Array, endStream = false): void {
   if (endStream) call.remoteClosed = true;
   const buffer = concatBytes([ascii("abc"), payload, ascii("xyz")]);
   call.onData(buffer, 3, 3 + payload.length, endStream);
-  // The view ended: whoever kept it sees this.
+  // Overwrite the buffer to detect any retained view of it.
   buffer.fill(0xff);
 }
 
@@ -51,7 +54,7 @@ function zeros(length: number): Uint8Array {
   return new Uint8Array(length);
 }
 
-test("a request that waits for its handler is a copy", () => {
+test("a request is copied while it waits for a handler slot", () => {
   const server = new FakeCallServer({ limits: { maxRunningHandlers: 1 } });
   const { route, calls } = keeping();
   const first = server.begin(route);
@@ -66,7 +69,7 @@ test("a request that waits for its handler is a copy", () => {
 
 // ---- Sizes.
 
-test("a request of the largest size passes, whole or in parts; one byte more is refused", () => {
+test("a request of the maximum size is accepted, whole or in parts, and one byte more is rejected", () => {
   const limits = { maxReceiveMessageBytes: 10 };
   for (const cut of [0, 2, 5, 9]) {
     const server = new FakeCallServer({ limits });
@@ -88,7 +91,7 @@ test("a request of the largest size passes, whole or in parts; one byte more is 
   }
 });
 
-test("a prefix flag of 1 without an encoding, and one of 2, are Internal and no limit", () => {
+test("a compressed flag of 1 without an encoding, or of 2, is Internal and not a limit violation", () => {
   for (const [flag, text] of [
     [1, "grpc: compressed flag set with identity or empty encoding"],
     [2, "grpc: received unexpected payload format 2"],
@@ -100,7 +103,7 @@ test("a prefix flag of 1 without an encoding, and one of 2, are Internal and no 
   }
 });
 
-test("a compressed message is held to the size limit by its prefix, and ends the parsing if refused", () => {
+test("a compressed message is size-checked by its prefix, and parsing stops if it is rejected", () => {
   const server = new FakeCallServer({ limits: { maxReceiveMessageBytes: 10 } });
   data(server.begin(echo), message(zeros(11), 1));
   assert.deepEqual(server.http.lines(), [
@@ -110,7 +113,7 @@ test("a compressed message is held to the size limit by its prefix, and ends the
   assert.equal(server.http.counters.messagesReceived, 0);
 });
 
-test("an answer of the largest size passes; one byte more fails, before any of it is sent", () => {
+test("a response of the maximum size is sent, and one byte more fails before anything is sent", () => {
   const limits = { maxSendMessageBytes: 10 };
   const text = "grpc: trying to send message larger than max (11 vs. 10)";
   const responses: ((call: ServerCall, length: number) => void)[] = [
@@ -139,7 +142,7 @@ test("an answer of the largest size passes; one byte more fails, before any of i
   assert.equal(new FakeCallServer({ limits }).begin(streaming()).send(zeros(11)), false);
 });
 
-test("DATA has to be as long as content-length says", () => {
+test("the total DATA length must match content-length", () => {
   const unlike = ["error 1 DATA unlike content-length"];
   const handled = ["handled"];
   const outcome = (contentLength: number, parts: [length: number, ends: boolean][]): string[] => {
@@ -175,9 +178,9 @@ test("DATA has to be as long as content-length says", () => {
   assert.deepEqual(outcome(0, [[1, false]]), unlike);
 });
 
-// ---- The client's half.
+// ---- Client half-close.
 
-test("trailers of the client end its half; malformed ones, and headers without an end, do not", () => {
+test("client trailers half-close the stream, unless they are malformed or lack END_STREAM", () => {
   const server = new FakeCallServer();
   const call = server.begin(echo);
   data(call, message(ascii("x")));
@@ -204,7 +207,7 @@ test("trailers of the client end its half; malformed ones, and headers without a
   assert.deepEqual(short.http.asked, ["error 1 DATA unlike content-length"]);
 });
 
-test("a half that ends within a message, without one or after two is Internal", () => {
+test("a half-close in mid-message, with no message or after two messages is Internal", () => {
   const cases: [Uint8Array, string][] = [
     [message(ascii("hello")).subarray(0, 3), "unexpected EOF"],
     [message(ascii("hello")).subarray(0, 7), "unexpected EOF"],
@@ -224,7 +227,7 @@ test("a half that ends within a message, without one or after two is Internal", 
   }
 });
 
-test("a stream call hears of the half close once, behind every message", () => {
+test("a streaming call is notified of the half-close once, after all messages", () => {
   const heard: string[] = [];
   const server = new FakeCallServer();
   const call = server.begin(
@@ -247,7 +250,7 @@ test("a stream call hears of the half close once, behind every message", () => {
   assert.equal(call.isOpen, true);
 });
 
-test("two messages in frames of their own are as wrong as two in one", () => {
+test("two messages in separate frames are rejected like two in one frame", () => {
   const server = new FakeCallServer();
   const call = server.begin(echo);
   data(call, message(ascii("a")));
@@ -255,7 +258,7 @@ test("two messages in frames of their own are as wrong as two in one", () => {
   assert.equal(server.http.frames()[0]!.fields[2]![1], "13");
 });
 
-test("resumeReading() within a message callback changes neither order nor number", () => {
+test("resumeReading() inside a message callback does not reorder or duplicate messages", () => {
   const heard: string[] = [];
   const server = new FakeCallServer();
   const call = server.begin(
@@ -275,7 +278,7 @@ test("resumeReading() within a message callback changes neither order nor number
   assert.deepEqual(heard, ["a", "b", "c", "d", "end"]);
 });
 
-test("callbacks that are registered late get what came before them", () => {
+test("callbacks registered late receive the earlier events", () => {
   const server = new FakeCallServer();
   const call = server.begin(streaming());
   data(call, message(ascii("a")), true);
@@ -286,7 +289,7 @@ test("callbacks that are registered late get what came before them", () => {
   assert.deepEqual(heard, ["a", "end"]);
 });
 
-test("a call that ends gives back the messages that nobody read", () => {
+test("a finished call releases its unread messages", () => {
   const server = new FakeCallServer();
   const call = server.begin(streaming());
   data(call, concatBytes([message(zeros(100)), message(zeros(50)).subarray(0, 30)]));
@@ -299,7 +302,7 @@ test("a call that ends gives back the messages that nobody read", () => {
 
 // ---- Statuses.
 
-test("fail() answers with trailers only, and after response headers with the status alone", () => {
+test("fail() sends a trailers-only response, or just the status if headers were already sent", () => {
   const server = new FakeCallServer();
   server.begin(streaming()).fail(GrpcStatus.NotFound, " 100% n\u00f6\n");
   assert.deepEqual(server.http.lines(), [failed(5, "%20100%25 n%C3%B6%0A")]);
@@ -318,7 +321,7 @@ test("fail() answers with trailers only, and after response headers with the sta
   assert.deepEqual(server.http.lines(), []);
 });
 
-test("ended calls are counted by status, unheard-of ones as Unknown", () => {
+test("finished calls are counted by status, with unrecognized statuses as Unknown", () => {
   const server = new FakeCallServer();
   const route = streaming();
   for (const status of [1, 16, 17, 99]) server.begin(route).fail(status, "");
@@ -334,7 +337,7 @@ test("ended calls are counted by status, unheard-of ones as Unknown", () => {
   assert.equal(route.handled.length, 17);
 });
 
-test("giveUp() says what was short", () => {
+test("giveUp() reports whether time or memory ran out", () => {
   const server = new FakeCallServer();
   server.begin(echo).giveUp("time");
   server.begin(echo).giveUp("memory");
@@ -344,9 +347,9 @@ test("giveUp() says what was short", () => {
   ]);
 });
 
-// ---- Deadline and cancel.
+// ---- Deadlines and cancellation.
 
-test("a deadline ends the call when it is due and not before, and tells the handler", () => {
+test("a deadline fails the call when it is due, not earlier, and notifies the handler", () => {
   const server = new FakeCallServer();
   const { route, calls } = keeping();
   const call = server.begin(route, { timeoutMs: 100 });
@@ -365,7 +368,7 @@ test("a deadline ends the call when it is due and not before, and tells the hand
   assert.deepEqual([reasons.length, server.http.nowMs, server.http.lines()], [1, 110, []]);
 });
 
-test("a deadline behind response headers sends the status alone", () => {
+test("a deadline that expires after the response headers sends only the status", () => {
   const server = new FakeCallServer();
   server.begin(streaming(), { timeoutMs: 50 }).send(ascii("x"));
   server.http.lines();
@@ -375,7 +378,7 @@ test("a deadline behind response headers sends the status alone", () => {
   ]);
 });
 
-test("an answer stops the deadline, and a timeout of zero calls no handler", () => {
+test("a response cancels the deadline timer, and a zero timeout skips the handler", () => {
   const server = new FakeCallServer();
   const call = server.begin(echo, { timeoutMs: 1 });
   assert.equal(server.http.wheel.count, 1);
@@ -391,7 +394,7 @@ test("an answer stops the deadline, and a timeout of zero calls no handler", () 
   assert.deepEqual([opened, server.http.wheel.count], [[], 0]);
 });
 
-test("a cancel tells its reason, answers nothing and frees the slot of who listens", () => {
+test("cancellation reports its reason, sends no response and frees the slot of a handler with onCancel", () => {
   for (const [reason, expected] of [
     [null, "canceled"],
     ["connection gone", "closed"],
@@ -413,7 +416,7 @@ test("a cancel tells its reason, answers nothing and frees the slot of who liste
   }
 });
 
-test("a canceled handler that does not listen keeps its slot until it answers", () => {
+test("a canceled handler without onCancel keeps its slot until it responds", () => {
   const server = new FakeCallServer();
   const { route, calls } = keeping();
   server.http.nowMs = 40;
@@ -427,7 +430,7 @@ test("a canceled handler that does not listen keeps its slot until it answers", 
   assert.deepEqual([server.handlers.running, server.http.lines()], [0, []]);
 });
 
-test("what a handler or its cancel callback throws is reported and ends no other call", () => {
+test("an exception from a handler or its cancel callback is reported and affects no other call", () => {
   const server = new FakeCallServer();
   const error = new Error("secret");
   const throwing = (): never => {
@@ -448,9 +451,9 @@ test("what a handler or its cancel callback throws is reported and ends no other
   assert.deepEqual([server.handlers.running, server.http.lines()], [0, []]);
 });
 
-// ---- Back-pressure.
+// ---- Backpressure.
 
-test("send() gives false at the output limit, and onDrain runs when half of it is free", () => {
+test("send() returns false at the output limit, and onDrain runs when half of the queue is free", () => {
   const server = new FakeCallServer({ limits: { maxQueuedOutputBytes: 1000 } });
   let drains = 0;
   const call = server.begin(streaming((opened) => opened.onDrain(() => drains++)));
@@ -465,7 +468,7 @@ test("send() gives false at the output limit, and onDrain runs when half of it i
   assert.equal(drains, 1);
 });
 
-test("bufferedBytes is what the client's window holds back; the end waits behind it", () => {
+test("bufferedBytes counts data blocked by flow control, and the trailers wait for that data", () => {
   const server = new FakeCallServer();
   const call = server.begin(streaming());
   assert.equal(call.bufferedBytes, 0);
@@ -483,7 +486,7 @@ test("bufferedBytes is what the client's window holds back; the end waits behind
   assert.equal(call.bufferedBytes, 0);
 });
 
-test("an answer in parts is one message, whose last part ends the call", () => {
+test("a chunked response is one message, and its last part completes the call", () => {
   const server = new FakeCallServer({ limits: { maxQueuedOutputBytes: 1000 } });
   const { route, calls } = keeping();
   const call = server.begin(route);
@@ -508,7 +511,7 @@ test("an answer in parts is one message, whose last part ends the call", () => {
   assert.deepEqual([call.isOpen, server.handlers.running], [false, 0]);
 });
 
-test("the last part is copied, and a part after the end is refused", () => {
+test("the last part is copied, and a part after completion is rejected", () => {
   const server = new FakeCallServer();
   const call = server.begin(keeping().route);
   server.http.sending.window = 5;
@@ -523,7 +526,10 @@ test("the last part is copied, and a part after the end is refused", () => {
 
 // ---- Compression and measurement.
 
-/** "Compresses" by turning the bytes round, and knows one kind of damage. */
+/**
+ * A fake codec that "compresses" by reversing the bytes, and treats a leading zero byte as
+ * corruption.
+ */
 const reversing: Gzip = {
   inflate: (bytes, maxBytes) => {
     if (bytes[0] === 0) throw new Error("damaged");
@@ -532,7 +538,7 @@ const reversing: Gzip = {
   deflate: (bytes) => bytes.slice().reverse(),
 };
 
-test("gzip is used for answers where the client sent it and accepts it", () => {
+test("responses use gzip if the client both sent and accepts gzip", () => {
   const cases: [encoding: string, acceptsGzip: boolean, isUsed: boolean][] = [
     ["gzip", true, true],
     ["gzip", false, false],
@@ -557,27 +563,27 @@ test("gzip is used for answers where the client sent it and accepts it", () => {
   }
 });
 
-test("the one answer of a unary call is compressed too", () => {
+test("a unary response is compressed too", () => {
   const server = new FakeCallServer({ gzip: reversing });
   const head = { encoding: "gzip", acceptsGzip: true };
   data(server.begin(echo, head), message(ascii("ab")), true);
   assert.deepEqual(server.http.data(), message(ascii("ba"), 1));
 });
 
-test("a long answer is sent as it is, and not compressed in one go", () => {
+test("a large response is sent uncompressed instead of being compressed synchronously", () => {
   const server = new FakeCallServer({ gzip: reversing });
   const { route, calls } = keeping();
   data(server.begin(route, { encoding: "gzip", acceptsGzip: true }), message(ascii("ab")), true);
   const body = new Uint8Array(300_000).fill(7);
   body[0] = 1;
   calls[0]!.respondJoined(ascii("h"), body);
-  // The rest waits for the client's window.
+  // The remaining bytes are blocked by the client's flow-control window.
   const sent = server.http.data();
   assert.equal(sent.length, 65_535);
   assert.deepEqual(sent, message(concatBytes([ascii("h"), body])).subarray(0, sent.length));
 });
 
-test("a compressed request is inflated; damage and too large a content are told apart", () => {
+test("a compressed request is inflated, with distinct errors for corrupt and oversized content", () => {
   const limits = { maxReceiveMessageBytes: 10 };
   const respond = (body: Uint8Array, gzip?: Gzip): FakeCallServer => {
     const server = new FakeCallServer({ limits, ...(gzip && { gzip }) });
@@ -598,7 +604,7 @@ test("a compressed request is inflated; damage and too large a content are told 
   ]);
 });
 
-test("a unary call over slowCallMs is reported with the start of its request, one at it is not", () => {
+test("a unary call is reported with the start of its request only if it exceeds slowCallMs", () => {
   for (const [tookMs, reports] of [
     [20, 0],
     [21, 1],
@@ -624,7 +630,7 @@ test("a unary call over slowCallMs is reported with the start of its request, on
   }
 });
 
-test("a slow call that no handler got is reported without request and answer", () => {
+test("a slow call that never reached a handler is reported without a request or response", () => {
   const server = new FakeCallServer({ measuresCalls: true, slowCallMs: 20 });
   data(server.begin(echo, { timeoutMs: 50 }), message(ascii("hello")).subarray(0, 7));
   server.http.time.advance(60);

@@ -1,4 +1,6 @@
-/** gRPC over HTTP/2 as the server speaks it: calls, statuses, metadata, deadlines, sizes, gzip. */
+/**
+ * Tests the server side of gRPC over HTTP/2: calls, statuses, metadata, deadlines, sizes and gzip.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -30,7 +32,7 @@ function peer(routes: GrpcRoutes = echoRoutes()): ServerHarness {
   return new ServerHarness({ routes });
 }
 
-/** One request with these extra fields. */
+/** Sends one request with the `extra` header fields. */
 function request(harness: ServerHarness, id: number, path: string, extra: Fields = []): void {
   harness.send(
     headers(id, grpcFields(path, extra)),
@@ -49,7 +51,7 @@ function kept(): { routes: GrpcRoutes; calls: UnaryCall[] } {
 
 const KEEP = "/test.Keep/Unary";
 
-// ---- Answers.
+// ---- Responses.
 
 test("respond() sends headers, message and trailers", () => {
   const harness = peer().request(1, "/test.Echo/Unary", ascii("hello"));
@@ -61,7 +63,7 @@ test("respond() sends headers, message and trailers", () => {
   assert.deepEqual(harness.data(1), message(ascii("hello")));
 });
 
-test("respondJoined() sends one message of two parts, whatever their sizes", () => {
+test("respondJoined() sends two parts of any size as one message", () => {
   const sizes: [number, number][] = [
     [0, 0],
     [3, 0],
@@ -89,7 +91,7 @@ test("respondJoined() sends one message of two parts, whatever their sizes", () 
   });
 });
 
-test("respondInParts() sends one message as its parts come, no faster than the client takes it", () => {
+test("respondInParts() streams one message and respects the client's flow control", () => {
   const { routes, calls } = kept();
   const harness = peer(routes);
   harness.send(settings([4, 100_000]), windowUpdate(0, 1 << 20));
@@ -98,7 +100,7 @@ test("respondInParts() sends one message as its parts come, no faster than the c
   const call = calls[0]!;
   let sent = 0;
   let drains = 0;
-  // One memory for all parts: each is read before the next is asked for.
+  // All parts reuse one buffer: each part is consumed before the next is requested.
   const memory = new Uint8Array(150_000);
   const pump = (): void => {
     drains++;
@@ -123,7 +125,7 @@ test("respondInParts() sends one message as its parts come, no faster than the c
   assert.equal(harness.memory.usedBytes, 0);
 });
 
-test("an answer in parts that fails half-way ends with an error, never as if it were whole", () => {
+test("a chunked response that fails midway ends with an error status, never OK", () => {
   const { routes, calls } = kept();
   const harness = peer(routes).request(1, KEEP);
   calls[0]!.respondInParts(10);
@@ -139,7 +141,7 @@ test("an answer in parts that fails half-way ends with an error, never as if it 
   assert.deepEqual(harness.lines(), []);
 });
 
-test("an answer in parts that ends early sends nothing of what its memory holds afterwards", () => {
+test("a chunked response that fails early does not send later contents of its reused buffer", () => {
   const { routes, calls } = kept();
   const harness = peer(routes);
   harness.send(settings([4, 100]));
@@ -148,7 +150,7 @@ test("an answer in parts that ends early sends nothing of what its memory holds 
   calls[0]!.respondInParts(2000);
   assert.equal(calls[0]!.respondPart(memory), false);
   calls[0]!.fail(4, "too late");
-  // The answer to another client.
+  // Simulate reuse of the buffer for another client's response.
   memory.fill(2);
   harness.send(windowUpdate(1, 5000));
   assert.deepEqual(new Set(harness.data(1).subarray(5)), new Set([1]));
@@ -156,7 +158,7 @@ test("an answer in parts that ends early sends nothing of what its memory holds 
   assert.equal(harness.memory.usedBytes, 0);
 });
 
-test("an answer in parts over the send limit fails before its first byte", () => {
+test("a chunked response over the send limit fails before its first byte", () => {
   const { routes, calls } = kept();
   const harness = new ServerHarness({ routes, limits: { maxSendMessageBytes: 100 } });
   harness.request(1, KEEP);
@@ -173,7 +175,7 @@ test("fail() sends trailers only, with the message percent-encoded", () => {
   ]);
 });
 
-test("a handler that throws fails its call with Internal, tells the observer, and nobody else", () => {
+test("a handler that throws fails only its call with Internal, and the observer is notified", () => {
   const failures: unknown[] = [];
   const harness = new ServerHarness({
     routes: echoRoutes(),
@@ -181,14 +183,18 @@ test("a handler that throws fails its call with Internal, tells the observer, an
   });
   harness.request(1, "/test.Echo/Throw");
   assert.equal(harness.field(1, "grpc-status"), "13");
-  assert.equal(harness.field(1, "grpc-message"), "internal error", "details stay inside");
+  assert.equal(
+    harness.field(1, "grpc-message"),
+    "internal error",
+    "error details are not sent to the client",
+  );
   assert.equal(failures.length, 1);
   harness.request(3, "/test.Echo/Unary");
   assert.equal(harness.field(3, "grpc-status"), "0");
   assert.equal(harness.server.handlers.running, 0);
 });
 
-test("a callback of a stream call that throws fails that call with Internal", () => {
+test("a streaming call fails with Internal if one of its callbacks throws", () => {
   const boom = (): never => {
     throw new Error("boom");
   };
@@ -208,7 +214,7 @@ test("a callback of a stream call that throws fails that call with Internal", ()
   }
 });
 
-test("a second answer, and one after a cancel, does nothing", () => {
+test("a second response, or a response after cancellation, is ignored", () => {
   const { routes, calls } = kept();
   const harness = peer(routes);
   request(harness, 1, KEEP);
@@ -225,7 +231,7 @@ test("a second answer, and one after a cancel, does nothing", () => {
   assert.deepEqual(harness.lines(), []);
 });
 
-test("answers given later are batched into one output", () => {
+test("asynchronous responses are batched into one write", () => {
   const { routes, calls } = kept();
   const harness = peer(routes);
   for (const id of [1, 3, 5]) request(harness, id, KEEP);
@@ -236,7 +242,7 @@ test("answers given later are batched into one output", () => {
 
 // ---- Paths and content types.
 
-test("unknown paths get Unimplemented with grpc-go's texts", () => {
+test("unknown paths get Unimplemented with grpc-go's error messages", () => {
   const texts: [string, string][] = [
     ["/test.Echo/Nope", "unknown method Nope for service test.Echo"],
     ["/no.Such/Method", "unknown service no.Such"],
@@ -251,7 +257,7 @@ test("unknown paths get Unimplemented with grpc-go's texts", () => {
   });
 });
 
-test("content types: application/grpc with a codec or parameters, in any case", () => {
+test("application/grpc is accepted with a codec or parameters, case-insensitively", () => {
   const types: [string, string][] = [
     ["application/grpc", "200"],
     ["application/grpc+proto", "200"],
@@ -282,7 +288,7 @@ test("content types: application/grpc with a codec or parameters, in any case", 
   });
 });
 
-test("a method other than POST is answered with 405", () => {
+test("a method other than POST gets a 405 response", () => {
   const fields = grpcFields("/test.Echo/Unary").map(([name, value]): [string, string] => [
     name,
     name === ":method" ? "GET" : value,
@@ -294,7 +300,7 @@ test("a method other than POST is answered with 405", () => {
 
 // ---- Messages.
 
-test("a message in any number of DATA frames is one message", () => {
+test("a message split across any number of DATA frames is reassembled", () => {
   const body = message(Uint8Array.from({ length: 300 }, (_, i) => i));
   for (const cuts of [[1], [4], [5], [6], [1, 2, 3, 4, 5, 6], [100, 200, 304]]) {
     const harness = peer().open(1, "/test.Echo/Unary");
@@ -308,7 +314,7 @@ test("a message in any number of DATA frames is one message", () => {
   }
 });
 
-test("END_STREAM may come in a frame of its own", () => {
+test("END_STREAM may arrive in a separate frame", () => {
   const harness = peer().open(1, "/test.Echo/Unary");
   harness.send(frame(DATA, 0, 1, message(ascii("x"))));
   assert.equal(harness.data(1).length, 0);
@@ -316,12 +322,12 @@ test("END_STREAM may come in a frame of its own", () => {
   assert.deepEqual(harness.data(1), message(ascii("x")));
 });
 
-test("an empty message is a message", () => {
+test("an empty message is delivered", () => {
   const harness = peer().request(1, "/test.Echo/Unary", new Uint8Array(0));
   assert.deepEqual(harness.data(1), message(new Uint8Array(0)));
 });
 
-test("no message, a cut one and a second one are Internal", () => {
+test("a missing, truncated or extra request message is Internal", () => {
   const cases: [Uint8Array[], RegExp][] = [
     [[headers(1, grpcFields("/test.Echo/Unary"), END)], /received no request message/],
     [
@@ -355,7 +361,7 @@ test("no message, a cut one and a second one are Internal", () => {
   }
 });
 
-test("a message over the limit is ResourceExhausted with its size, before it was received", () => {
+test("an oversized message fails with ResourceExhausted and its size before it is fully received", () => {
   const harness = peer().open(1, "/test.Echo/Unary");
   harness.send(frame(DATA, 0, 1, concatBytes([hex("00 002191c8"), new Uint8Array(100)])));
   assert.equal(harness.field(1, "grpc-status"), "8");
@@ -363,7 +369,11 @@ test("a message over the limit is ResourceExhausted with its size, before it was
     harness.field(1, "grpc-message"),
     "grpc: received message larger than max (2200008 vs. 2097152)",
   );
-  assert.equal(harness.resetCode(1), ErrorCode.NO_ERROR, "and the rest is not wanted");
+  assert.equal(
+    harness.resetCode(1),
+    ErrorCode.NO_ERROR,
+    "the server resets the stream to stop the rest of the message",
+  );
   harness.send(frame(DATA, END_STREAM, 1, new Uint8Array(1_000)));
   harness.request(3, "/test.Echo/Unary");
   assert.equal(harness.field(3, "grpc-status"), "0");
@@ -375,7 +385,7 @@ test("a flag byte other than 0 and 1 is Internal", () => {
   assert.equal(harness.field(1, "grpc-status"), "13");
 });
 
-test("an answer over the send limit fails its call", () => {
+test("a response over the send limit fails its call", () => {
   const routes = new GrpcRoutes();
   routes.unary("/test.Big/Unary", (_request, call) => call.respond(new Uint8Array(101)));
   const harness = new ServerHarness({ routes, limits: { maxSendMessageBytes: 100 } });
@@ -385,14 +395,14 @@ test("an answer over the send limit fails its call", () => {
 
 // ---- Streams.
 
-test("a server-streaming call sends its messages and ends", () => {
+test("a server-streaming call sends its messages and finishes", () => {
   const harness = peer().request(1, "/test.Echo/Repeat", ascii("r"));
   const one = message(ascii("r"));
   assert.deepEqual(harness.data(1), concatBytes([one, one, one]));
   assert.equal(harness.field(1, "grpc-status"), "0");
 });
 
-test("a bidirectional call gets messages as they come, several in one frame or one in several", () => {
+test("a bidirectional call receives messages as they arrive, regardless of frame boundaries", () => {
   const harness = peer().open(1, "/test.Echo/Bidi");
   const body = concatBytes([message(ascii("one")), message(ascii("two")), message(ascii("three"))]);
   harness.send(frame(DATA, 0, 1, body.subarray(0, 20)));
@@ -404,7 +414,7 @@ test("a bidirectional call gets messages as they come, several in one frame or o
   assert.equal(harness.field(1, "grpc-status"), "0");
 });
 
-test("a bidirectional call may begin and half-close in its HEADERS", () => {
+test("a bidirectional call may start and half-close in one HEADERS frame", () => {
   const harness = peer().send(headers(1, grpcFields("/test.Echo/Bidi"), END));
   assert.deepEqual(harness.lines(), [
     "HEADERS 1 :status=200 content-type=application/grpc",
@@ -412,7 +422,7 @@ test("a bidirectional call may begin and half-close in its HEADERS", () => {
   ]);
 });
 
-test("fail() of a stream call sends its trailers behind what was sent", () => {
+test("fail() on a streaming call sends its trailers after the messages already sent", () => {
   const routes = new GrpcRoutes();
   routes.bidiStream("/test.Fail/Bidi", (call) => {
     call.send(ascii("first"));
@@ -427,7 +437,7 @@ test("fail() of a stream call sends its trailers behind what was sent", () => {
   ]);
 });
 
-test("trailers wait for data that flow control holds back", () => {
+test("trailers wait for data that is blocked by flow control", () => {
   const harness = peer();
   harness.send(settings([4, 4]));
   harness.request(1, "/test.Echo/Repeat", ascii("abc"));
@@ -438,7 +448,7 @@ test("trailers wait for data that flow control holds back", () => {
   assert.equal(harness.field(1, "grpc-status"), "0");
 });
 
-test("pauseReading() keeps messages and credit until resumeReading()", () => {
+test("pauseReading() holds messages and window updates until resumeReading()", () => {
   const routes = new GrpcRoutes();
   let call!: StreamCall;
   const received: number[] = [];
@@ -460,13 +470,13 @@ test("pauseReading() keeps messages and credit until resumeReading()", () => {
   assert.equal(harness.connection.memoryBytes, 0);
   call.pauseReading();
   harness.send(frame(DATA, END_STREAM, 1, message(ascii("last"))));
-  assert.equal(call.isOpen, true, "the half-close waits behind the messages");
+  assert.equal(call.isOpen, true, "the half-close is queued after the messages");
   call.resumeReading();
   assert.equal(received.length, 7);
   assert.equal(harness.field(1, "grpc-status"), "0");
 });
 
-test("pausing inside a message callback stops the delivery right there", () => {
+test("pausing inside a message callback stops delivery immediately", () => {
   const routes = new GrpcRoutes();
   let call!: StreamCall;
   const received: string[] = [];
@@ -488,7 +498,7 @@ test("pausing inside a message callback stops the delivery right there", () => {
 
 // ---- Metadata.
 
-test("metadata() gives the first value by name; fields of the protocol are there too", () => {
+test("metadata() returns the first value for a name, including protocol headers", () => {
   let seen: (string | undefined)[] = [];
   const routes = new GrpcRoutes();
   routes.unary("/test.Meta/Unary", (_request, call) => {
@@ -504,7 +514,7 @@ test("metadata() gives the first value by name; fields of the protocol are there
   assert.deepEqual(seen, ["first", "true", "AAH/", "trailers", undefined]);
 });
 
-test("binary metadata that is not base64 is refused", () => {
+test("binary metadata that is not base64 is rejected", () => {
   const harness = peer();
   request(harness, 1, "/test.Echo/Unary", [["x-bin", "a*b"]]);
   assert.equal(harness.field(1, ":status"), "400");
@@ -513,10 +523,10 @@ test("binary metadata that is not base64 is refused", () => {
     /malformed binary metadata "a\*b" in header "x-bin"/,
   );
   request(harness, 3, "/test.Echo/Unary", [["x-bin", "AAH/, AA=="]]);
-  assert.equal(harness.field(3, "grpc-status"), "0", "padded and several values");
+  assert.equal(harness.field(3, "grpc-status"), "0", "padding and multiple values are accepted");
 });
 
-// ---- Deadlines and cancel.
+// ---- Deadlines and cancellation.
 
 test("deadlineMs is the timeout in milliseconds; a call that misses it is DeadlineExceeded", () => {
   const { routes, calls } = kept();
@@ -535,7 +545,7 @@ test("deadlineMs is the timeout in milliseconds; a call that misses it is Deadli
   assert.equal(harness.server.handlers.running, 0);
 });
 
-test("a deadline after the answer does nothing", () => {
+test("a deadline that expires after the response has no effect", () => {
   const harness = peer();
   request(harness, 1, "/test.Echo/Unary", [["grpc-timeout", "1S"]]);
   harness.take();
@@ -543,7 +553,7 @@ test("a deadline after the answer does nothing", () => {
   assert.deepEqual(harness.lines(), []);
 });
 
-test("a timeout of zero fails at once", () => {
+test("a timeout of zero fails immediately", () => {
   const { routes, calls } = kept();
   const harness = peer(routes);
   request(harness, 1, KEEP, [["grpc-timeout", "0n"]]);
@@ -551,7 +561,7 @@ test("a timeout of zero fails at once", () => {
   assert.equal(calls.length, 0);
 });
 
-test("malformed timeouts are answered with 400 and Internal", () => {
+test("malformed timeouts get a 400 response with Internal", () => {
   const texts: [string, string][] = [
     ["1", 'malformed grpc-timeout: transport: timeout string is too short: "1"'],
     ["123456789S", 'malformed grpc-timeout: transport: timeout string is too long: "123456789S"'],
@@ -567,7 +577,7 @@ test("malformed timeouts are answered with 400 and Internal", () => {
   });
 });
 
-test("onCancel() hears of a reset and of the end of the connection, once", () => {
+test("onCancel() fires once for a reset or a lost connection", () => {
   const { routes, calls } = kept();
   const harness = peer(routes);
   const reasons: string[] = [];
@@ -578,7 +588,7 @@ test("onCancel() hears of a reset and of the end of the connection, once", () =>
   assert.deepEqual(reasons, ["canceled", "closed"]);
 });
 
-test("peer, path and counters are what the call was", () => {
+test("a call's peer, path and counters are recorded correctly", () => {
   const routes = echoRoutes();
   let context: CallContext | null = null;
   routes.unary("/test.Seen/Unary", (_request, call) => {
@@ -603,7 +613,7 @@ test("peer, path and counters are what the call was", () => {
 
 // ---- Compression.
 
-/** Not gzip, but told apart by its bytes: a marker and the text. */
+/** A fake gzip codec that prepends a marker byte to the data. */
 const fakeGzip: Gzip = {
   inflate(bytes, maxBytes) {
     if (bytes[0] !== 0x1f) throw new Error("incorrect header check");
@@ -612,7 +622,7 @@ const fakeGzip: Gzip = {
   deflate: (bytes) => concatBytes([Uint8Array.of(0x1f), bytes]),
 };
 
-test("gzip: requests are inflated; answers are deflated for a client that sent and accepts it", () => {
+test("gzip: requests are inflated, and responses are deflated if the client sent and accepts gzip", () => {
   const harness = new ServerHarness({ routes: echoRoutes(), gzip: fakeGzip });
   const send = (id: number, extra: Fields): void => {
     harness.send(
@@ -631,7 +641,7 @@ test("gzip: requests are inflated; answers are deflated for a client that sent a
   assert.deepEqual(harness.data(3), message(ascii("zip")));
 });
 
-test("gzip: damage, size and missing announcements are refused", () => {
+test("gzip: corrupt data, oversized data and missing or unknown encodings are rejected", () => {
   const cases: [Fields, Uint8Array, string, RegExp][] = [
     [[["grpc-encoding", "gzip"]], ascii("junk"), "13", /failed to decompress/],
     [[], ascii("\x1fzip"), "13", /compressed flag set with identity or empty encoding/],
@@ -666,7 +676,7 @@ test("gzip: damage, size and missing announcements are refused", () => {
 
 // ---- Observation.
 
-test("a slow unary call is reported with its request and answer, a quick one is not", () => {
+test("a slow unary call is reported with its request and response, and a fast one is not", () => {
   const slow: SlowCall[] = [];
   const waiting: UnaryCall[] = [];
   const routes = new GrpcRoutes();
@@ -693,7 +703,7 @@ test("a slow unary call is reported with its request and answer, a quick one is 
   assert.deepEqual([kept?.length, response?.length], [1, 2]);
 });
 
-test("a message as large as the limit for messages gets through, however large that is", () => {
+test("a message of exactly maxReceiveMessageBytes is accepted, even with a large limit", () => {
   const maxReceiveMessageBytes = 20 << 20;
   const { routes, calls } = kept();
   const harness = new ServerHarness({ routes, limits: { maxReceiveMessageBytes } });
@@ -707,7 +717,7 @@ test("a message as large as the limit for messages gets through, however large t
   assert.equal(calls.length, 1, harness.field(1, "grpc-message"));
 });
 
-test("an answer that waits keeps no request back, however much memory a connection may take", () => {
+test("a blocked response does not delay requests, however high the memory limits are", () => {
   const { routes, calls } = kept();
   const limits = { maxReceiveMessageBytes: 2 ** 30, maxTotalMemoryBytes: 2 ** 32 };
   const harness = new ServerHarness({ routes, limits }).send(settings([4, 6]));

@@ -8,18 +8,18 @@ import {
   parseGrpcTimeout,
 } from "./status.ts";
 
-test("encodeGrpcMessage() escapes all but printable ASCII, and '%'", () => {
+test("encodeGrpcMessage() escapes '%' and everything except printable ASCII", () => {
   assert.equal(encodeGrpcMessage("etcdserver: no leader"), "etcdserver: no leader");
   assert.equal(encodeGrpcMessage("100%\n\u00e9\u{1f600}"), "100%25%0A%C3%A9%F0%9F%98%80");
   assert.equal(
     encodeGrpcMessage(" edge "),
     "%20edge%20",
-    "a header value may not begin with a blank",
+    "a header value may not start with a space",
   );
   assert.equal(encodeGrpcMessage(""), "");
 });
 
-test("decodeGrpcMessage() inverts it, and leaves what is no escape", () => {
+test("decodeGrpcMessage() inverts encodeGrpcMessage() and leaves invalid escapes unchanged", () => {
   for (const text of ["", "a%b", "\u00e9\n\t", "100 %zz", " x ", "\u{1f600}"]) {
     assert.equal(decodeGrpcMessage(encodeGrpcMessage(text)), text);
   }
@@ -28,7 +28,7 @@ test("decodeGrpcMessage() inverts it, and leaves what is no escape", () => {
   assert.equal(decodeGrpcMessage("%zz%41"), "%zzA");
 });
 
-test("parseGrpcTimeout() knows all units, in milliseconds", () => {
+test("parseGrpcTimeout() converts every unit to milliseconds", () => {
   const cases: [string, number][] = [
     ["1H", 3_600_000],
     ["2M", 120_000],
@@ -45,7 +45,7 @@ test("parseGrpcTimeout() knows all units, in milliseconds", () => {
   }
 });
 
-test("encodeGrpcTimeout() never gives less than it was given, in at most eight digits", () => {
+test("encodeGrpcTimeout() never rounds down and uses at most eight digits", () => {
   for (const ms of [0, 0.001, 1, 4_999.9995, 5_000, 99_999, 100_000, 1e8, 1e11, 1e14]) {
     const value = encodeGrpcTimeout(ms);
     assert.match(value, /^[0-9]{1,8}[numSH]$/);
@@ -57,7 +57,7 @@ test("encodeGrpcTimeout() never gives less than it was given, in at most eight d
   }
 });
 
-test("binary metadata survives its base64 form, padded or not", () => {
+test("binary metadata round-trips through base64, padded or not", () => {
   for (let length = 0; length < 10; length++) {
     const bytes = Uint8Array.from({ length }, (_, i) => 255 - i);
     const value = encodeBinaryMetadata(bytes);

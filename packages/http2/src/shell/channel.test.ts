@@ -1,4 +1,4 @@
-/** The client against our own server, over real sockets. */
+/** Tests the client against Kvorum's HTTP/2 server over real sockets. */
 
 import assert from "node:assert/strict";
 import { connect as connectHttp2 } from "node:http2";
@@ -77,19 +77,19 @@ async function rejection(promise: Promise<unknown>): Promise<GrpcError> {
   return assert.fail("did not reject");
 }
 
-/** Waits until the condition holds; the test runner ends what never does. */
+/** Waits until the condition holds. The test runner's timeout bounds the wait. */
 async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }
 
-test("unary() resolves with the answer, of any size", async () => {
+test("unary() resolves with a response of any size", async () => {
   for (const size of [0, 1, 100, 20_000, 300_000, 2_000_000]) {
     const request = new Uint8Array(size).fill(size & 0xff);
     assert.deepEqual(await channel.unary("/t.S/Echo", request), request);
   }
 });
 
-test("many calls in one turn get each its own answer", async () => {
+test("many calls in one event-loop iteration each get the matching response", async () => {
   const responses = await Promise.all(
     Array.from({ length: 500 }, (_, i) => channel.unary("/t.S/Echo", ascii(`call ${i}`))),
   );
@@ -106,7 +106,7 @@ test("unary() rejects with the status and the decoded message", async () => {
   assert.equal((await rejection(channel.unary("/t.S/None", ascii("")))).status, 12);
 });
 
-test("unary() ends with DeadlineExceeded after its timeout, and the server hears of it", async () => {
+test("unary() fails with DeadlineExceeded after its timeout, and the server call is closed", async () => {
   const before = kept.length;
   const error = await rejection(channel.unary("/t.S/Keep", ascii(""), { timeoutMs: 30 }));
   assert.equal(error.status, 4);
@@ -114,7 +114,7 @@ test("unary() ends with DeadlineExceeded after its timeout, and the server hears
   await until(() => kept.length > before && !kept[before]!.isOpen);
 });
 
-test("unary() ends with Cancelled by its signal, before and during the call", async () => {
+test("unary() fails with Cancelled if its signal is aborted before or during the call", async () => {
   const controller = new AbortController();
   const before = kept.length;
   const pending = rejection(channel.unary("/t.S/Keep", ascii(""), { signal: controller.signal }));
@@ -129,7 +129,7 @@ test("unary() ends with Cancelled by its signal, before and during the call", as
   assert.equal(early.isUnprocessed, true);
 });
 
-test("metadata that is not allowed in a header fails its call only", async () => {
+test("metadata that is invalid in a header fails only its call", async () => {
   for (const field of [
     ["bad name", "x"],
     ["x", "line\nbreak"],
@@ -143,7 +143,7 @@ test("metadata that is not allowed in a header fails its call only", async () =>
   assert.deepEqual(await channel.unary("/t.S/Echo", ascii("ok")), ascii("ok"));
 });
 
-test("stream(): the server's messages come in order, however slowly they are taken", async () => {
+test("stream(): the server's messages arrive in order, however slowly they are consumed", async () => {
   const stream = channel.stream("/t.S/Count");
   stream.sendLast(Uint8Array.of(30));
   let expected = 0;
@@ -155,7 +155,7 @@ test("stream(): the server's messages come in order, however slowly they are tak
   assert.equal(expected, 3_000);
 });
 
-test("stream(): both directions, half-close and the callback form", async () => {
+test("stream(): bidirectional messages and half-close work with the callback API", async () => {
   const stream = channel.stream("/t.S/Bidi");
   const received: string[] = [];
   const ended = new Promise<GrpcError | null>((resolve) => stream.onEnd(resolve));
@@ -189,7 +189,7 @@ test("stream(): a failed call throws out of the loop", async () => {
   assert.equal(error.status, 12);
 });
 
-test("close() ends open calls with Cancelled, later ones with Unavailable", async () => {
+test("close() fails open calls with Cancelled and later calls with Unavailable", async () => {
   const other = await GrpcChannel.connect({ host: "127.0.0.1", port: server.port });
   const open = rejection(other.unary("/t.S/Keep", ascii("")));
   const count = kept.length;
@@ -239,7 +239,7 @@ test("TLS: the server sees the client's common name and its metadata", async () 
   await secure.close();
 });
 
-test("a request that is not gRPC is served under TLS only, where it is so wanted", async () => {
+test("with servesPlainHttp off, non-gRPC requests are served only over TLS", async () => {
   const answered = (authority: string): Promise<number> =>
     new Promise((resolve, reject) => {
       const session = connectHttp2(authority, { ca: CA_CERTIFICATE });
@@ -262,7 +262,7 @@ test("a request that is not gRPC is served under TLS only, where it is so wanted
   await plain.close();
 });
 
-test("connect() rejects with Unavailable where nobody listens, with Go's text", async () => {
+test("connect() rejects with Unavailable and Go's error message if the port is closed", async () => {
   const closed = await listen({ routes: routes() });
   await closed.close();
   const error = await rejection(GrpcChannel.connect({ host: "127.0.0.1", port: closed.port }));
@@ -273,7 +273,7 @@ test("connect() rejects with Unavailable where nobody listens, with Go's text", 
   );
 });
 
-/** A server that says what it is told to each client. */
+/** Calls `run` with the port of a TCP server that runs `script` on each connection. */
 async function withScript(
   script: (socket: Socket) => void,
   run: (port: number) => Promise<void>,
@@ -282,7 +282,7 @@ async function withScript(
   const scripted = createServer((socket) => {
     sockets.push(socket);
     socket.on("error", () => {
-      // The client may leave in the middle of a sentence.
+      // The client may disconnect at any point.
     });
     script(socket);
   });
@@ -292,7 +292,7 @@ async function withScript(
   scripted.close();
 }
 
-test("connect() gives up after its timeout on a server that says nothing", async () => {
+test("connect() times out on an unresponsive server", async () => {
   await withScript(
     () => {},
     async (port) => {
@@ -304,7 +304,7 @@ test("connect() gives up after its timeout on a server that says nothing", async
   );
 });
 
-test("connect() rejects where the server does not speak HTTP/2", async () => {
+test("connect() rejects if the server does not speak HTTP/2", async () => {
   await withScript(
     (socket) => socket.write("HTTP/1.1 400 Bad Request\r\n\r\n"),
     async (port) => {
@@ -314,7 +314,7 @@ test("connect() rejects where the server does not speak HTTP/2", async () => {
   );
 });
 
-test("GOAWAY: calls above the last stream are unprocessed, the channel is not usable", async () => {
+test("GOAWAY: calls above the last stream ID are unprocessed, and the channel is unusable", async () => {
   await withScript(
     (socket) => {
       socket.write(settings());
@@ -341,7 +341,7 @@ test("GOAWAY: calls above the last stream are unprocessed, the channel is not us
   );
 });
 
-test("the end of the connection ends its calls with Unavailable", async () => {
+test("a closed connection fails its calls with Unavailable", async () => {
   await withScript(
     (socket) => {
       socket.write(settings());

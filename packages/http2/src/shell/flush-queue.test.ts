@@ -29,7 +29,7 @@ test("output is written in the iteration in which it was added", async () => {
   assert.ok(loop.isIdle);
 });
 
-test("messages for a thousand connections are time-sliced, and responses overtake them", async () => {
+test("messages for a thousand connections are time-sliced, and responses take priority", async () => {
   const { add, written, loop } = fixture();
   for (let i = 0; i < 1000; i++) add(`message ${i}`, false);
   await null;

@@ -1,4 +1,4 @@
-/** The server over real sockets, against clients that are not ours. */
+/** Tests the server against third-party clients over real sockets. */
 
 import assert from "node:assert/strict";
 import { connect as connectHttp2, constants } from "node:http2";
@@ -91,7 +91,7 @@ function callUnary(
 
 // ---- grpc-js.
 
-test("grpc-js: unary calls of all sizes, many at once", async () => {
+test("grpc-js: unary calls of all sizes, and many concurrent calls", async () => {
   const client = grpcClient({ "grpc.max_receive_message_length": -1 });
   for (const size of [0, 1, 20_000, 1_500_000]) {
     const request = Buffer.alloc(size, size & 0xff);
@@ -140,11 +140,12 @@ test("grpc-js: streaming in both directions", async () => {
   client.close();
 });
 
-test("grpc-js: deadline and cancel reach the handler", async () => {
+test("grpc-js: deadlines and cancellation reach the handler", async () => {
   const client = grpcClient();
   events.length = 0;
   const before = kept.length;
-  // On a busy machine a deadline can pass before the call has left: the next one is twice as long.
+  // On a busy host the deadline can expire before the call is sent, so retry with twice the
+  // deadline.
   for (let milliseconds = 50; kept.length === before; milliseconds *= 2) {
     const deadline = Date.now() + milliseconds;
     const call = callUnary(client, "/t.S/Keep", Buffer.alloc(0), { deadline });
@@ -152,7 +153,7 @@ test("grpc-js: deadline and cancel reach the handler", async () => {
   }
   await until(() => events.length > 0);
   assert.ok(["deadline", "canceled"].includes(events[0]!));
-  // What was sent before an answered call has reached the server.
+  // Once this call returns, all earlier frames have reached the server.
   await callUnary(client, "/t.S/Echo", Buffer.alloc(0));
   events.length = 0;
   const count = kept.length;
@@ -194,7 +195,7 @@ test("nghttp2: header values of every legal byte survive Huffman coding and the 
   session.close();
 });
 
-test("nghttp2: plain HTTP is answered by the HTTP handler", async () => {
+test("nghttp2: plain HTTP is served by the HTTP handler", async () => {
   const session = connectHttp2(`http://127.0.0.1:${server.port}`);
   const stream = session.request({ ":path": "/health" });
   let status = 0;
@@ -215,13 +216,13 @@ function rawClient(): { socket: Socket; received: () => Uint8Array; closed: Prom
   const parts: Uint8Array[] = [];
   socket.on("data", (part: Uint8Array) => parts.push(part));
   socket.on("error", () => {
-    // A reset is one of the ways in which a server may end it.
+    // The server may close the connection with a TCP reset.
   });
   const closed = new Promise<void>((resolve) => socket.on("close", () => resolve()));
   return { socket, received: () => concatBytes(parts), closed };
 }
 
-test("accept() goes on with the bytes that were read for sniffing", async () => {
+test("accept() processes the bytes that were already read for protocol sniffing", async () => {
   const sniffed = await listen({ routes: new GrpcRoutes() });
   const { createServer } = await import("node:net");
   const front = createServer((socket) => {
@@ -239,7 +240,7 @@ test("accept() goes on with the bytes that were read for sniffing", async () => 
   await sniffed.close();
 });
 
-test("accept() of a socket that is closed already leaves nothing behind", async () => {
+test("accept() of an already closed socket leaks no connection", async () => {
   const { createServer } = await import("node:net");
   const lonely = await listen({ routes: new GrpcRoutes() });
   const front = createServer((socket) => {
@@ -250,7 +251,7 @@ test("accept() of a socket that is closed already leaves nothing behind", async 
   const { port } = front.address() as { port: number };
   const socket = connect(port, "127.0.0.1");
   socket.on("error", () => {
-    // It may see a reset.
+    // The client may receive a TCP reset.
   });
   await until(() => lonely.http2.counters.connectionsOpened === 1);
   assert.equal(lonely.http2.connectionsCount, 0);
@@ -259,7 +260,7 @@ test("accept() of a socket that is closed already leaves nothing behind", async 
   await lonely.close();
 });
 
-test("a connection error closes the socket in an orderly way, GOAWAY included", async () => {
+test("a connection error sends GOAWAY and closes the socket gracefully", async () => {
   const client = rawClient();
   client.socket.write(concatBytes([PREFACE, settings(), frame(DATA, 0, 0, ascii("x"))]));
   await client.closed;
@@ -268,10 +269,10 @@ test("a connection error closes the socket in an orderly way, GOAWAY included", 
   assert.equal(frames.at(-1)!.code, 1);
 });
 
-test("a client that does not read its answers does not stop others", async () => {
+test("a client that does not read its responses does not block other clients", async () => {
   const stuck = connect(server.port, "127.0.0.1");
   stuck.on("error", () => {
-    // It is closed by the server at last.
+    // The server eventually closes this socket.
   });
   stuck.pause();
   const parts: Uint8Array[] = [PREFACE, settings([4, 0x7fff_ffff])];
@@ -290,7 +291,7 @@ test("a client that does not read its answers does not stop others", async () =>
   stuck.destroy();
 });
 
-test("a client that sends nothing is closed after the preface time", async () => {
+test("a client that sends nothing is disconnected after the preface timeout", async () => {
   events.length = 0;
   const client = rawClient();
   await client.closed;
@@ -316,7 +317,7 @@ test("shutdown() lets open calls finish, then closes; later sockets are refused"
   await leaving.close();
 });
 
-test("a request is not given up for a time in which the server itself stood still", async () => {
+test("a request does not time out because the server process was suspended", async () => {
   const happened: string[] = [];
   const routes = new GrpcRoutes();
   routes.unary("/t.S/Whole", () => void happened.push("whole"));
@@ -338,7 +339,7 @@ test("a request is not given up for a time in which the server itself stood stil
   client.write(concatBytes([...begin, frame(DATA, 0, 1, body.subarray(0, 6))]));
   await until(() => frozen.http2.counters.streamsOpened === 1);
   client.write(frame(DATA, END_STREAM, 1, body.subarray(6)));
-  // The rest lies in the system's buffer when the timers come to their turn.
+  // The rest of the request is in the kernel's socket buffer when the timers fire.
   nowMs = 3_600_000;
   for (const callback of [...waiting]) callback();
   await until(() => happened.length > 0);
@@ -347,7 +348,7 @@ test("a request is not given up for a time in which the server itself stood stil
   await frozen.close();
 });
 
-test("shutdown() does not wait for requests that do not go on", async () => {
+test("shutdown() does not wait for stalled requests", async () => {
   const routes = new GrpcRoutes();
   routes.unary("/t.S/Never", () => assert.fail("the request is not whole"));
   const leaving = await listen({
@@ -367,13 +368,13 @@ test("shutdown() does not wait for requests that do not go on", async () => {
   }
   await until(() => leaving.http2.counters.streamsOpened === 2);
   await leaving.http2.shutdown(3_600_000);
-  // Clients repeat what was refused at another server.
+  // Clients retry a refused stream on another server.
   assert.equal(await rejections[0], constants.NGHTTP2_REFUSED_STREAM);
   client.destroy();
   await leaving.close();
 });
 
-test("shutdown() cuts what does not finish within its grace", async () => {
+test("shutdown() aborts calls that do not finish within the grace period", async () => {
   const routes = new GrpcRoutes();
   const reasons: string[] = [];
   let isOpen = false;
@@ -395,7 +396,7 @@ test("shutdown() cuts what does not finish within its grace", async () => {
   await leaving.close();
 });
 
-test("limits of the server: connections and unfinished handshakes", async () => {
+test("the server limits connections and unfinished handshakes", async () => {
   const seen: string[] = [];
   const small = await listen({
     routes: new GrpcRoutes(),
@@ -417,7 +418,7 @@ test("limits of the server: connections and unfinished handshakes", async () => 
   await small.close();
 });
 
-test("zlibGzip inflates at most what it may, and nothing that is not gzip", () => {
+test("zlibGzip enforces the inflate limit and rejects data that is not gzip", () => {
   const bytes = new Uint8Array(10_000).fill(65);
   assert.deepEqual(new Uint8Array(zlibGzip.inflate(zlibGzip.deflate(bytes), 10_000)!), bytes);
   assert.equal(zlibGzip.inflate(gzipSync(bytes), 9_999), null);

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { ascii, PREFACE } from "../testing/frames.ts";
 import { MAX_REQUEST_LINE_BYTES, sniffProtocol } from "./sniff.ts";
 
-test("sniffProtocol() knows the HTTP/2 preface once it is whole, with anything behind it", () => {
+test("sniffProtocol() recognizes the complete HTTP/2 preface, regardless of what follows", () => {
   for (let length = 0; length < PREFACE.length; length++) {
     assert.equal(sniffProtocol(PREFACE.subarray(0, length)), "more", `${length} bytes`);
   }
@@ -11,7 +11,7 @@ test("sniffProtocol() knows the HTTP/2 preface once it is whole, with anything b
   assert.equal(sniffProtocol(Uint8Array.from([...PREFACE, 0, 0, 0, 4])), "http2");
 });
 
-test("sniffProtocol() knows an HTTP/1 request line", () => {
+test("sniffProtocol() recognizes an HTTP/1 request line", () => {
   for (const line of [
     "GET / HTTP/1.1\r\n",
     "POST /v3/kv/put HTTP/1.0\n",
@@ -24,7 +24,7 @@ test("sniffProtocol() knows an HTTP/1 request line", () => {
   }
 });
 
-test("sniffProtocol() refuses everything else as soon as it can tell", () => {
+test("sniffProtocol() rejects other input as early as possible", () => {
   for (const bytes of [
     "\x16\x03\x01",
     " GET / HTTP/1.1\r\n",

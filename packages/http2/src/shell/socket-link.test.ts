@@ -19,7 +19,7 @@ import { Http2Server } from "./server.ts";
 
 const MIB = 1 << 20;
 
-/** Advances only during writes, by a millisecond per MiB. */
+/** A fake clock that advances only during writes, by one millisecond per MiB. */
 const clock = { nowMs: 0, monotonicMs: () => clock.nowMs, wallMs: () => 0 };
 
 /** The socket of a client that reads faster than the server writes. */
@@ -60,7 +60,7 @@ function ask(context: TestContext, server: Http2Server, path: string): QuickSock
   return socket;
 }
 
-test("a large answer to a quick client leaves over several turns of the event loop", async (context) => {
+test("a large response to a fast client is written over several event-loop iterations", async (context) => {
   const socket = ask(context, largeResponseServer(), "/t.S/Large");
   for (let before = 0; before < 16 * MIB; ) {
     const turnBytes = socket.takenBytes - before;
@@ -70,7 +70,7 @@ test("a large answer to a quick client leaves over several turns of the event lo
   }
 });
 
-test("large answers to many quick clients take turns, and a small one waits for none", async (context) => {
+test("large responses to many fast clients are written round-robin and do not delay a small one", async (context) => {
   const server = largeResponseServer();
   const sockets = Array.from({ length: 20 }, () => ask(context, server, "/t.S/Large"));
   const taken = (): number[] => sockets.map(({ takenBytes }) => takenBytes);
@@ -80,7 +80,10 @@ test("large answers to many quick clients take turns, and a small one waits for 
     const before = sum();
     await new Promise((resolve) => setImmediate(resolve));
     assert.ok(sum() > before && sum() - before < 4 * MIB, `${sum() - before} bytes in one turn`);
-    assert.ok(Math.max(...taken()) - Math.min(...taken()) < 3 * MIB, "one is far ahead");
+    assert.ok(
+      Math.max(...taken()) - Math.min(...taken()) < 3 * MIB,
+      "one client is far ahead of the others",
+    );
   }
 });
 

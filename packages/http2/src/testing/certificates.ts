@@ -1,4 +1,4 @@
-/** Keys and certificates for tests only: one authority, and a server and a client signed by it. */
+/** Keys and certificates for tests only: a CA, and server and client certificates signed by it. */
 
 export const CA_CERTIFICATE = `-----BEGIN CERTIFICATE-----
 MIIBiDCCAS+gAwIBAgIUXoP2M6KBSUbvGUrP5w8QgzoU3LswCgYIKoZIzj0EAwIw
@@ -30,7 +30,7 @@ m/qHVj9qcmaySzhohRyLteE0JMehRANCAATidOeoyJL1hbHrj2bZ1OI/YIb9PYGM
 9Ay7RnT8DFSi+gW8blpZ7+fAXFP7tL6jB9hBb2D2miXFNb2n5EezaQ/q
 -----END PRIVATE KEY-----`;
 
-/** Its common name is `client-name`. */
+/** A client certificate with the common name `client-name`. */
 export const CLIENT_CERTIFICATE = `-----BEGIN CERTIFICATE-----
 MIIBkTCCATegAwIBAgIUDscMWLn3mLkOK+WGz/yv6NGjNAkwCgYIKoZIzj0EAwIw
 GTEXMBUGA1UEAwwOdGVzdCBhdXRob3JpdHkwIBcNMjYxMTIwMTIxMjA2WhgPMjEy
@@ -49,7 +49,7 @@ MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgD4RU0wNZpxRT5Jmj
 mllqEVO0RQJLO98LKvtq0MCJl0mCb3mEF2G6ghMQWbOmCJCgXGtom9Rt
 -----END PRIVATE KEY-----`;
 
-/** A client's that has no common name; its own authority. */
+/** A self-signed client certificate without a common name. */
 export const NAMELESS_CERTIFICATE = `-----BEGIN CERTIFICATE-----
 MIIBkjCCATigAwIBAgIUIOHf5j/yrwegoLXT8gZMvw2MqTIwCgYIKoZIzj0EAwIw
 EzERMA8GA1UECgwIbmFtZWxlc3MwIBcNMjYxMjIwMTUxMjEyWhgPMjEyNjExMjYx

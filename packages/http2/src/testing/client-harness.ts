@@ -1,4 +1,7 @@
-/** A client connection without socket or clock, and the server's end of it. */
+/**
+ * Test harness that runs a client connection without a socket or real clock, and plays the server's
+ * side.
+ */
 
 import { concatBytes } from "@kvorum/base";
 import { FakeTime } from "@kvorum/base/testing";
@@ -13,7 +16,7 @@ import { ClientConnection } from "../grpc/client-connection.ts";
 import type { GrpcError } from "../grpc/error.ts";
 import { FrameParser, PREFACE, type SeenFrame, settings } from "./frames.ts";
 
-/** What the listener of one call heard. */
+/** A call listener that records the events that it receives. */
 export class CallLog implements CallListener {
   readonly messages: string[] = [];
   /** Undefined while the call is open, null for OK. */
@@ -96,7 +99,7 @@ export class ClientHarness implements ConnectionHost {
     return { call, log };
   }
 
-  /** Bytes from the server, as one chunk. */
+  /** Delivers bytes from the server as one chunk. */
   send(...parts: readonly Uint8Array[]): this {
     this.connection.receive(concatBytes(parts), this.time.monotonicMs());
     while (this.#wantsResume) {
@@ -127,7 +130,7 @@ export class ClientHarness implements ConnectionHost {
     }
   }
 
-  /** Frames since the last take. */
+  /** Returns the frames that the client has sent since the last `take()`. */
   take(): SeenFrame[] {
     this.#collect();
     const frames = this.seen.slice(this.#taken);

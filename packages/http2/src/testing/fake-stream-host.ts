@@ -1,6 +1,7 @@
 /**
- * A connection as one gRPC call sees it, without streams, input or a peer: a test calls what the
- * connection would call, and reads what the call asked for and wrote.
+ * A fake connection for testing a single gRPC call, with no stream table, input or peer. The test
+ * invokes the call's callbacks in place of the connection, then inspects what the call requested
+ * and wrote.
  */
 
 import { concatBytes } from "@kvorum/base";
@@ -35,7 +36,7 @@ export class FakeStreamHost implements StreamHost, SendSink, WindowUpdateSink {
   readonly credit: ReceiveWindow;
   nowMs = 0;
   isEnded = false;
-  /** Resets, stream errors and limits, in their order. */
+  /** The resets, stream errors and limit hits that the call reported, in order. */
   readonly asked: string[] = [];
   readonly #parser = new FrameParser();
 
@@ -89,9 +90,9 @@ export class FakeStreamHost implements StreamHost, SendSink, WindowUpdateSink {
 
   inboundFull(): void {}
 
-  // ---- The test's side.
+  // ---- Test helpers.
 
-  /** The frames since the last time; the socket has taken them. */
+  /** Returns the frames written since the last call, and marks them as flushed to the socket. */
   frames(): SeenFrame[] {
     const { bytes, length } = this.writer.take();
     const seen = this.#parser.parse(bytes.slice(0, length));
@@ -100,12 +101,12 @@ export class FakeStreamHost implements StreamHost, SendSink, WindowUpdateSink {
     return seen;
   }
 
-  /** The same, one line each. */
+  /** Like `frames()`, but formats each frame as one line. */
   lines(): string[] {
     return this.frames().map(describe);
   }
 
-  /** The same, only the payloads of DATA, joined. */
+  /** Like `frames()`, but returns only the concatenated DATA payloads. */
   data(): Uint8Array {
     const frames = this.frames().filter(({ type }) => type === DATA);
     return concatBytes(frames.map(({ payload }) => payload));
@@ -119,7 +120,7 @@ export interface FakeServerOptions {
   readonly slowCallMs?: number;
 }
 
-/** The server's end of the same connection; `begin` opens calls on it. */
+/** The server role on top of a FakeStreamHost. Use `begin` to open calls. */
 export class FakeCallServer implements CallServer {
   readonly http: FakeStreamHost;
   readonly peer = { address: "test", tlsCommonName: null };
@@ -154,7 +155,7 @@ export class FakeCallServer implements CallServer {
     this.errors.push(error);
   }
 
-  /** A call on stream 1 whose request headers came, with these things in them. */
+  /** Starts a call on stream 1 as if its request headers had arrived with the values in `head`. */
   begin(route: Route, head: Partial<RequestHead> = {}): ServerCall {
     const call = new ServerCall(this, 1, Object.assign(new RequestHead(), head), route);
     call.begin();

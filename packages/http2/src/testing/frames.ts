@@ -1,4 +1,4 @@
-/** Writing and reading frames for tests, apart from the code under test. */
+/** Frame encoding and parsing for tests, implemented separately from the code under test. */
 
 import { concatBytes } from "@kvorum/base";
 import { HpackDecoder } from "../core/hpack-decoder.ts";
@@ -38,7 +38,7 @@ export function uint32(value: number): Uint8Array {
   return Uint8Array.of(value >>> 24, value >>> 16, value >>> 8, value);
 }
 
-/** One frame; `length` overrides what its header says. */
+/** Encodes one frame. `length` overrides the length in its header. */
 export function frame(
   type: number,
   flags: number,
@@ -74,7 +74,7 @@ export function reset(id: number, code: number): Uint8Array {
   return frame(RST_STREAM, 0, id, uint32(code));
 }
 
-/** A gRPC message with its prefix. */
+/** Encodes a length-prefixed gRPC message. */
 export function message(body: Uint8Array, flag = 0): Uint8Array {
   return concatBytes([Uint8Array.of(flag), uint32(body.length), body]);
 }
@@ -91,19 +91,19 @@ export function grpcFields(path: string, extra: Fields = []): Fields {
   ];
 }
 
-/** A decoded frame: header fields, code, window increment and so on where they apply. */
+/** A decoded frame. Which properties are meaningful depends on the frame type. */
 export interface SeenFrame {
   readonly type: number;
   readonly flags: number;
   readonly id: number;
   readonly payload: Uint8Array;
   readonly fields: Fields;
-  /** RST_STREAM and GOAWAY. */
+  /** The error code of a RST_STREAM or GOAWAY frame. */
   readonly code: number;
-  /** GOAWAY. */
+  /** The last stream ID of a GOAWAY frame. */
   readonly lastId: number;
   readonly debug: string;
-  /** WINDOW_UPDATE. */
+  /** The increment of a WINDOW_UPDATE frame. */
   readonly increment: number;
   readonly endStream: boolean;
 }
@@ -121,7 +121,7 @@ const NAMES = [
   "CONTINUATION",
 ];
 
-/** One line for a frame, for comparing sequences. */
+/** Formats a frame as one line, for comparing frame sequences. */
 export function describe(seen: SeenFrame): string {
   const name = NAMES[seen.type] ?? `type ${seen.type}`;
   const parts = [`${name} ${seen.id}`];
@@ -134,7 +134,7 @@ export function describe(seen: SeenFrame): string {
   return parts.join(" ");
 }
 
-/** Splits what a connection sends into frames, however it was cut. */
+/** Parses a connection's output into frames, regardless of chunk boundaries. */
 export class FrameParser {
   #rest: Uint8Array = new Uint8Array(0);
   #block: Uint8Array[] = [];

@@ -1,4 +1,4 @@
-/** A real server on a fresh port, for tests of the shells. */
+/** A real server on an ephemeral port, for tests of the socket layer. */
 
 import { type AddressInfo, createServer, type Server } from "node:net";
 import { createServer as createTlsServer, type TlsOptions } from "node:tls";

@@ -1,6 +1,6 @@
 /**
- * A server connection without socket or clock, and the client's end of it: a test sends bytes and
- * sees frames.
+ * Test harness that runs a server connection without a socket or real clock. The test plays the
+ * client: it sends bytes and inspects the response frames.
  */
 
 import { concatBytes } from "@kvorum/base";
@@ -39,9 +39,9 @@ export interface HarnessOptions {
   readonly observer?: Http2Observer;
   readonly gzip?: Gzip;
   readonly onHttpRequest?: HttpHandler;
-  /** Do not send preface and SETTINGS at once. */
+  /** If true, the harness does not send the client preface and SETTINGS automatically. */
   readonly isRaw?: boolean;
-  /** Output is taken but never reported as written. */
+  /** Simulates a blocked socket: output is taken but never reported as written. */
   readonly isStuck?: boolean;
 }
 
@@ -53,7 +53,7 @@ export class ServerHarness implements ConnectionHost {
   readonly memory: MemoryBudget;
   readonly limitsReached: LimitName[] = [];
   readonly pool = new BufferPool();
-  /** Everything that was sent, frame by frame. */
+  /** Every frame that the server has sent. */
   readonly seen: SeenFrame[] = [];
   isStuck: boolean;
   wantsResume = false;
@@ -107,7 +107,7 @@ export class ServerHarness implements ConnectionHost {
 
   memoryExceeded(): void {}
 
-  // ---- The client's end.
+  // ---- Client side.
 
   /** Sends all parts as one chunk. */
   send(...parts: readonly Uint8Array[]): this {
@@ -116,7 +116,7 @@ export class ServerHarness implements ConnectionHost {
     return this;
   }
 
-  /** Lets turns pass until nothing is left to do, and collects the output. */
+  /** Runs event-loop iterations until the connection is idle, and collects its output. */
   settle(): void {
     this.#collect();
     while (this.wantsResume) {
@@ -136,7 +136,7 @@ export class ServerHarness implements ConnectionHost {
     }
   }
 
-  /** Lets time pass, with the once-a-second look. */
+  /** Advances the fake clock by `ms`, calling the connection's `tick()` once per second. */
   advance(ms: number): this {
     for (let rest = ms; rest > 0; rest -= 1_000) {
       this.time.advance(Math.min(rest, 1_000));
@@ -146,7 +146,7 @@ export class ServerHarness implements ConnectionHost {
     return this;
   }
 
-  /** Frames since the last take. */
+  /** Returns the frames that the server has sent since the last `take()`. */
   take(): SeenFrame[] {
     this.settle();
     const frames = this.seen.slice(this.#taken);
@@ -154,34 +154,34 @@ export class ServerHarness implements ConnectionHost {
     return frames;
   }
 
-  /** The same, one line each. */
+  /** Like `take()`, but formats each frame as one line. */
   lines(): string[] {
     return this.take().map(describe);
   }
 
-  /** A whole gRPC request in HEADERS and DATA. */
+  /** Sends a complete gRPC request as a HEADERS and a DATA frame. */
   request(id: number, path: string, body: Uint8Array = new Uint8Array(0)): this {
     return this.send(headers(id, grpcFields(path)), frame(DATA, END_STREAM, id, message(body)));
   }
 
-  /** The HEADERS of a request that goes on. */
+  /** Sends the HEADERS of a gRPC request and leaves the stream open. */
   open(id: number, path: string): this {
     return this.send(frame(HEADERS, END_HEADERS, id, headers(id, grpcFields(path)).slice(9)));
   }
 
-  /** The code of the GOAWAY that ended the connection; -1 when it did not end. */
+  /** The error code of the GOAWAY that closed the connection, or -1 if there was none. */
   get goawayCode(): number {
     const last = this.seen.filter((seen) => seen.type === GOAWAY).at(-1);
     return this.connection.isEnded && last !== undefined ? last.code : -1;
   }
 
-  /** The code of the reset of a stream; -1 without one. */
+  /** Returns the error code of the stream's RST_STREAM, or -1 if it was not reset. */
   resetCode(id: number): number {
     this.settle();
     return this.seen.find((seen) => seen.type === RST_STREAM && seen.id === id)?.code ?? -1;
   }
 
-  /** The value of a field in the first or last HEADERS of a stream. */
+  /** Returns the value of a field in the stream's response headers or trailers. */
   field(id: number, name: string): string | undefined {
     this.settle();
     for (const seen of this.seen) {
@@ -192,7 +192,7 @@ export class ServerHarness implements ConnectionHost {
     return undefined;
   }
 
-  /** All DATA of a stream, joined. */
+  /** Returns the concatenated DATA payloads of a stream. */
   data(id: number): Uint8Array {
     this.settle();
     return concatBytes(
@@ -201,7 +201,7 @@ export class ServerHarness implements ConnectionHost {
   }
 }
 
-/** Routes with one of each kind; `calls` records what handlers saw. */
+/** Returns test routes for each kind of call, including ones that fail or throw. */
 export function echoRoutes(): GrpcRoutes {
   const routes = new GrpcRoutes();
   routes.unary("/test.Echo/Unary", (request, call) => call.respond(request));

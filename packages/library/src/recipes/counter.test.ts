@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { SmallEtcd } from "../testing/small-etcd.ts";
 import { Counter } from "./counter.ts";
 
-test("Counter.add() refuses what is no finite number, and keeps its value", async () => {
+test("Counter.add() rejects anything but a finite number and keeps its value", async () => {
   const { store } = new SmallEtcd().connect();
   const visits = new Counter(store, "visits");
   await visits.add(5);
@@ -13,7 +13,7 @@ test("Counter.add() refuses what is no finite number, and keeps its value", asyn
   assert.equal(await visits.value(), 5);
 });
 
-test("a number that JSON has no form for is not stored as null", async () => {
+test("a number that JSON cannot represent is not stored as null", async () => {
   const { store } = new SmallEtcd().connect();
   const stock = store.json<number>();
   await stock.put("stock", 5);

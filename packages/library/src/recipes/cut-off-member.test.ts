@@ -1,4 +1,4 @@
-/** Who waits is not left behind on a member that has lost its leader. */
+/** A waiter must not get stuck on a member that has lost its leader. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -15,7 +15,7 @@ const recipes: Readonly<Record<string, (store: Store) => Promise<LockHandle>>> =
 };
 
 for (const [name, take] of Object.entries(recipes)) {
-  test(`${name}: who waits asks for a member with a leader, and waits for one`, async () => {
+  test(`${name}: a waiter requires a member with a leader and retries until there is one`, async () => {
     const etcd = new SmallEtcd();
     const { store } = etcd.connect();
     const first = await take(store);

@@ -1,4 +1,4 @@
-/** Ordinary keys below the name of a recipe are in nobody's way. */
+/** Unrelated keys under a recipe's prefix must not interfere with the recipe. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +21,10 @@ const recipes: Readonly<Record<string, (store: Store) => Promise<LockHandle>>> =
   ReadWriteLock: (store) => new ReadWriteLock(store, "x").write(),
 };
 
-/** More than one look takes in, some of them with names like leases, one with a lease. */
+/**
+ * Writes more unrelated keys than fit in one read. Some are named like lease IDs, and one has a
+ * lease.
+ */
 async function fill(store: Store): Promise<void> {
   for (let i = 0; i < 30; i++) await store.put(`x/${(2000 + i).toString(16)}`, "a report");
   await store.put("x/2026-12", "a report", { lease: await store.lease(60) });
@@ -29,7 +32,7 @@ async function fill(store: Store): Promise<void> {
 }
 
 for (const [name, take] of Object.entries(recipes)) {
-  test(`${name}: other keys below the name are in nobody's way`, async () => {
+  test(`${name}: unrelated keys under the prefix do not interfere`, async () => {
     const { store } = new SmallEtcd().connect();
     await fill(store);
     const first = await take(store);
@@ -48,7 +51,7 @@ for (const [name, take] of Object.entries(recipes)) {
   });
 }
 
-test("Election: the leader is seen behind other keys", async () => {
+test("Election: the leader is found among unrelated keys", async () => {
   const { store } = new SmallEtcd().connect();
   await fill(store);
   const election = new Election(store, "x");
@@ -67,7 +70,7 @@ test("Election: the leader is seen behind other keys", async () => {
 
 const keyOf = ({ key }: LockHandle): string => new TextDecoder().decode(key).slice("x/".length);
 
-test("Barrier and Rendezvous count only those who take part", async () => {
+test("Barrier and Rendezvous count only participants", async () => {
   const { store } = new SmallEtcd().connect();
   await fill(store);
   await new Barrier(store, "x").wait();
@@ -97,7 +100,7 @@ test("Barrier.wait() rejects with the reason of its signal", async () => {
   await held.release();
 });
 
-test("Barrier: who waits goes on when it is lifted, though the next one puts it up at once", async () => {
+test("Barrier: a waiter proceeds on release, even if the next holder immediately holds it again", async () => {
   const { store } = new SmallEtcd().connect();
   const gate = new Barrier(store, "gate");
   const first = await gate.hold();

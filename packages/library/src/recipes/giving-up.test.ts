@@ -1,4 +1,4 @@
-/** Who waits for others can give up: after a time, or by a signal. */
+/** Every wait in a recipe can be canceled by a timeout or an abort signal. */
 
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
@@ -20,7 +20,7 @@ const endsWith =
   (error: unknown): boolean =>
     error instanceof ClientError && error.code === code;
 
-/** Makes each of them wait for good. */
+/** For each recipe, sets up a wait that would block forever. */
 const waits: Readonly<
   Record<string, (store: Store) => Promise<(options: WaitOptions) => Promise<unknown>>>
 > = {
@@ -56,7 +56,7 @@ const waits: Readonly<
 };
 
 for (const [name, prepare] of Object.entries(waits)) {
-  test(`${name}: waits no longer than it is told to`, async () => {
+  test(`${name}: the wait times out after timeoutMs`, async () => {
     const etcd = new SmallEtcd();
     const wait = await prepare(etcd.connect().store);
     const before = etcd.keys.length;
@@ -74,12 +74,15 @@ for (const [name, prepare] of Object.entries(waits)) {
   });
 }
 
-/** Programs tell by the error that they gave up themselves, so each wait keeps to its own. */
+/**
+ * The recipes that reject with ContextCanceled when aborted. Applications detect their own
+ * cancellation by the error, so each recipe's error must stay stable.
+ */
 const CANCELED_CALLS: ReadonlySet<string> = new Set(["Mutex", "Election"]);
 
 for (const [name, prepare] of Object.entries(waits)) {
   const isCall = CANCELED_CALLS.has(name);
-  test(`${name}: a signal ends the wait with ${isCall ? "ContextCanceled" : "its reason"}`, async () => {
+  test(`${name}: an abort signal rejects the wait with ${isCall ? "ContextCanceled" : "its reason"}`, async () => {
     const etcd = new SmallEtcd();
     const wait = await prepare(etcd.connect().store);
     const stop = new AbortController();
@@ -94,7 +97,10 @@ for (const [name, prepare] of Object.entries(waits)) {
   });
 }
 
-/** Listeners, and signals that AbortSignal.any() made of this one, which Node.js counts in a set. */
+/**
+ * Counts a signal's listeners, plus the signals derived from it by AbortSignal.any(), which Node.js
+ * keeps in a set.
+ */
 function leftAt(signal: AbortSignal): number {
   const known = Object.getOwnPropertySymbols(signal).map(
     (symbol) => Object(Reflect.get(signal, symbol)) as { readonly size?: number },
@@ -103,7 +109,7 @@ function leftAt(signal: AbortSignal): number {
 }
 
 for (const [name, prepare] of Object.entries(waits)) {
-  test(`${name}: a wait that is over leaves nothing at a signal that lives on`, async () => {
+  test(`${name}: a finished wait leaks nothing on a long-lived signal`, async () => {
     const etcd = new SmallEtcd();
     const wait = await prepare(etcd.connect().store);
     const { signal } = new AbortController();
@@ -115,7 +121,7 @@ for (const [name, prepare] of Object.entries(waits)) {
   });
 }
 
-test("Mutex: a lease that serves for very many locks keeps nothing of those that are over", async () => {
+test("Mutex: a lease shared by many locks retains no state for released locks", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const lease = await store.lease(60);
@@ -127,7 +133,7 @@ test("Mutex: a lease that serves for very many locks keeps nothing of those that
 });
 
 for (const [name, prepare] of Object.entries(waits)) {
-  test(`${name}: who waits hears that the client was closed`, async () => {
+  test(`${name}: a waiter is rejected when the client is closed`, async () => {
     const { client, store } = new SmallEtcd().connect();
     const wait = await prepare(store);
     const end = assert.rejects(wait({}), endsWith("ClientClosed"));

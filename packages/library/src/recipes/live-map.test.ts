@@ -5,7 +5,7 @@ import { settled } from "@kvorum/base/testing";
 import { refusal, SmallEtcd } from "../testing/small-etcd.ts";
 import { LiveMap } from "./live-map.ts";
 
-test("LiveMap.reaches() resolves for a write elsewhere, and when the map is closed", async () => {
+test("LiveMap.reaches() resolves for a write outside the range, and when the map is closed", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const map = await LiveMap.open(store, { prefix: "f/" });
@@ -19,7 +19,7 @@ test("LiveMap.reaches() resolves for a write elsewhere, and when the map is clos
   await map.reaches(1_000);
 });
 
-test("LiveMap.reaches() shows a write that an old server tells of too late", async () => {
+test("LiveMap.reaches() includes a write whose event an old server delivers late", async () => {
   const etcd = new SmallEtcd();
   etcd.version = "3.4.23";
   const { store } = etcd.connect();
@@ -38,7 +38,7 @@ test("LiveMap.reaches() shows a write that an old server tells of too late", asy
   map.close();
 });
 
-test("LiveMap.reaches() resolves when the map is closed while it reads its range again", async () => {
+test("LiveMap.reaches() resolves if the map is closed while it re-reads its range", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   etcd.onCall = (method) => {
@@ -56,7 +56,7 @@ test("LiveMap.reaches() resolves when the map is closed while it reads its range
   assert.equal(map.failure, null);
 });
 
-test("LiveMap leaves out keys that are not text", async () => {
+test("LiveMap skips binary keys", async () => {
   const { store } = new SmallEtcd().connect();
   await store.put(Uint8Array.of(0xff, 1), "x");
   const map = await LiveMap.open(store, {});
@@ -67,7 +67,7 @@ test("LiveMap leaves out keys that are not text", async () => {
   map.close();
 });
 
-test("a closed LiveMap leaves no listener behind on the program's signal", async () => {
+test("a closed LiveMap leaks no listener on the caller's signal", async () => {
   const { store } = new SmallEtcd().connect();
   const { signal } = new AbortController();
   const before = getEventListeners(signal, "abort").length;
@@ -75,7 +75,7 @@ test("a closed LiveMap leaves no listener behind on the program's signal", async
   assert.equal(getEventListeners(signal, "abort").length, before);
 });
 
-test("LiveMap outlasts a busy server when it reads its range again", async () => {
+test("LiveMap retries when the server is busy while it re-reads its range", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   let rejections = 0;

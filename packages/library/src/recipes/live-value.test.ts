@@ -4,7 +4,7 @@ import { ValueError } from "../codecs.ts";
 import { SmallEtcd } from "../testing/small-etcd.ts";
 import { LiveValue } from "./live-value.ts";
 
-test("LiveValue.changes() passes over a value that it cannot read, and tells of it", async () => {
+test("LiveValue.changes() skips and reports a value that it cannot decode", async () => {
   const { store } = new SmallEtcd().connect();
   const limits = await LiveValue.open(store.json<number>(), "limits");
   const errors: unknown[] = [];

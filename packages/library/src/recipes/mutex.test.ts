@@ -5,7 +5,7 @@ import { refusal, SmallEtcd } from "../testing/small-etcd.ts";
 import type { LockHandle } from "./holding.ts";
 import { Mutex } from "./mutex.ts";
 
-test("Mutex: who shares a lease waits for each other", async () => {
+test("Mutex: callers that share a lease still exclude each other", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const lease = await store.lease(9);
@@ -27,7 +27,7 @@ test("Mutex: who shares a lease waits for each other", async () => {
   await lease.release();
 });
 
-test("Mutex: tryAcquire leaves the place of who waits with the same lease", async () => {
+test("Mutex: tryAcquire does not delete the key of a waiter with the same lease", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const mutex = new Mutex(store, "x");
@@ -42,7 +42,7 @@ test("Mutex: tryAcquire leaves the place of who waits with the same lease", asyn
   await lease.release();
 });
 
-test("Mutex: who gives up waiting for the same lease lets the next one go on", async () => {
+test("Mutex: a canceled waiter does not block the next waiter with the same lease", async () => {
   const { store } = new SmallEtcd().connect();
   const mutex = new Mutex(store, "x");
   const lease = await store.lease(9);
@@ -59,7 +59,7 @@ test("Mutex: who gives up waiting for the same lease lets the next one go on", a
   await assert.rejects(mutex.acquire({ lease }), /released/);
 });
 
-test("Mutex: the next one with the same lease makes up for a release that failed", async () => {
+test("Mutex: the next caller with the same lease recovers from a failed release", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const mutex = new Mutex(store, "x");
@@ -79,7 +79,7 @@ test("Mutex: the next one with the same lease makes up for a release that failed
   await lease.release();
 });
 
-test("Mutex: the signal knows of a loss that a paused process had no time to hear of", async (t) => {
+test("Mutex: the signal detects a lease that expired while the process was paused", async (t) => {
   const etcd = new SmallEtcd();
   const lock = await new Mutex(etcd.connect().store, "m").acquire({ ttlSeconds: 9 });
   assert.equal(lock.signal.aborted, false);
@@ -88,7 +88,7 @@ test("Mutex: the signal knows of a loss that a paused process had no time to hea
   assert.equal(lock.signal.reason.name, "LeaseLostError");
 });
 
-test("Mutex: after a pause the signal is right for those who kept it, and tells new listeners", async (t) => {
+test("Mutex: after a pause, a saved signal reports the loss and new listeners are notified", async (t) => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const locks = [new Mutex(store, "m"), new Mutex(store, "n")].map((one) =>

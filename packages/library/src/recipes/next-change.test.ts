@@ -1,4 +1,6 @@
-/** Whoever waits goes on though the history was compacted that would have told of the change. */
+/**
+ * Waiters must keep working even if the history that would have reported the change is compacted.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -8,7 +10,7 @@ import { Barrier } from "./barriers.ts";
 import { Queue } from "./queue.ts";
 import { Semaphore } from "./semaphore.ts";
 
-/** A store that compacts its history before the first watch begins, and counts watches. */
+/** Returns a store that compacts its history just before the first watch starts. */
 function forgetful(): SmallEtcd {
   const etcd = new SmallEtcd();
   etcd.onCall = (method) => {
@@ -21,7 +23,7 @@ function forgetful(): SmallEtcd {
 
 const watches = (etcd: SmallEtcd): number => etcd.calls.filter((one) => one === "Watch").length;
 
-test("a place in a line outlives a compaction", async () => {
+test("a semaphore waiter survives a compaction", async () => {
   const etcd = forgetful();
   const semaphore = new Semaphore(etcd.connect().store, "slots", { permits: 1 });
   const first = await semaphore.acquire();
@@ -32,7 +34,7 @@ test("a place in a line outlives a compaction", async () => {
   await (await waiting).release();
 });
 
-test("who waits for a barrier outlives a compaction", async () => {
+test("a barrier waiter survives a compaction", async () => {
   const etcd = forgetful();
   const barrier = new Barrier(etcd.connect().store, "gate");
   const held = await barrier.hold();
@@ -43,7 +45,7 @@ test("who waits for a barrier outlives a compaction", async () => {
   await waiting;
 });
 
-test("a worker that waits for items outlives a compaction", async () => {
+test("a worker waiting for items survives a compaction", async () => {
   const etcd = forgetful();
   const queue = new Queue(etcd.connect().store, "jobs");
   const items = queue.take();

@@ -10,7 +10,7 @@ const unavailable = (): never => {
   throw new CallFailure({ status: 14, message: "unavailable", isSent: true });
 };
 
-/** A worker that finishes what it gets, and what it has done. */
+/** Starts a worker that finishes every item that it takes and records the values in `done`. */
 function work(store: Store): { done: string[]; end: Promise<void>; stop: AbortController } {
   const done: string[] = [];
   const stop = new AbortController();
@@ -22,7 +22,7 @@ function work(store: Store): { done: string[]; end: Promise<void>; stop: AbortCo
   return { done, end, stop };
 }
 
-test("Queue: a worker goes on after an outage", async () => {
+test("Queue: a worker resumes after an outage", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect(null, { callTimeoutMs: 5_000 });
   const worker = work(store);
@@ -39,7 +39,7 @@ test("Queue: a worker goes on after an outage", async () => {
   assert.deepEqual(etcd.keys, []);
 });
 
-test("Queue: a worker whose lease was revoked takes a new one", async () => {
+test("Queue: a worker whose lease was revoked gets a new one", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const worker = work(store);
@@ -52,7 +52,7 @@ test("Queue: a worker whose lease was revoked takes a new one", async () => {
   await worker.end;
 });
 
-test("Queue: an item whose claim was not answered is done all the same", async () => {
+test("Queue: an item is processed even if the response to its claim is lost", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const worker = work(store);
@@ -70,14 +70,14 @@ test("Queue: an item whose claim was not answered is done all the same", async (
   await worker.end;
 });
 
-test("Queue: a server that is away from the start is an error", async () => {
+test("Queue: take() fails if the server is unavailable from the start", async () => {
   const etcd = new SmallEtcd();
   etcd.onCall = unavailable;
   const worker = work(etcd.connect().store);
   await assert.rejects(worker.end, /unavailable/);
 });
 
-test("Queue: an item whose end was not answered is finished when it is asked again", async () => {
+test("Queue: finish() can be retried if its response is lost", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const queue = new Queue(store, "q");
@@ -93,7 +93,7 @@ test("Queue: an item whose end was not answered is finished when it is asked aga
   }
 });
 
-test("Queue: an item that the next worker finished is not taken for finished by this one", async () => {
+test("Queue: finish() returns false if another worker finished the item", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   await new Queue(store, "q").push("a");

@@ -1,4 +1,4 @@
-/** What is held can be given back though a call fails, and is free when its lease ends. */
+/** A held lock can be released even after a failed call, and is freed when its lease expires. */
 
 import assert from "node:assert/strict";
 import { getEventListeners } from "node:events";
@@ -46,7 +46,7 @@ const unreachable = (): never => {
 };
 
 for (const [name, hold] of Object.entries(recipes)) {
-  test(`${name}: a release that failed can be repeated`, async () => {
+  test(`${name}: a failed release can be retried`, async () => {
     const etcd = new SmallEtcd();
     const { store } = etcd.connect();
     const release = await hold(store, {});
@@ -58,7 +58,7 @@ for (const [name, hold] of Object.entries(recipes)) {
     assert.deepEqual([etcd.keys, etcd.leases.size], [[], 0]);
   });
 
-  test(`${name}: after a release that failed the lease is left to run out`, async () => {
+  test(`${name}: after a failed release, the lease is left to expire`, async () => {
     const etcd = new SmallEtcd();
     const release = await hold(etcd.connect().store, { ttlSeconds: 9 });
     etcd.onCall = unreachable;
@@ -69,7 +69,7 @@ for (const [name, hold] of Object.entries(recipes)) {
     assert.deepEqual(etcd.calls, []);
   });
 
-  test(`${name}: a lease of the program's own stays when a release is repeated`, async () => {
+  test(`${name}: retrying a release does not revoke a caller-supplied lease`, async () => {
     const etcd = new SmallEtcd();
     const { store } = etcd.connect();
     const lease = await store.lease(9);
@@ -92,7 +92,7 @@ const waits: Readonly<Record<string, (store: Store, options: HoldOptions) => Pro
 };
 
 for (const [name, wait] of Object.entries(waits)) {
-  test(`${name}: who gives up leaves no key, also with a lease of the program's own`, async () => {
+  test(`${name}: a canceled waiter leaves no key, even with a caller-supplied lease`, async () => {
     const etcd = new SmallEtcd();
     const { store } = etcd.connect();
     if (name !== "Rendezvous") await recipes[name]!(store, {});
@@ -109,7 +109,7 @@ for (const [name, wait] of Object.entries(waits)) {
 }
 
 for (const [name, wait] of Object.entries(waits)) {
-  test(`${name}: who gives up does not wait for a silent server`, async () => {
+  test(`${name}: a canceled waiter does not wait for an unresponsive server`, async () => {
     const etcd = new SmallEtcd();
     const { store } = etcd.connect();
     if (name !== "Rendezvous") await recipes[name]!(store, { lease: await store.lease(9) });
@@ -124,7 +124,7 @@ for (const [name, wait] of Object.entries(waits)) {
   });
 }
 
-test("what was released leaves no listener behind on a lease of the program's own", async () => {
+test("a release leaks no listener on a caller-supplied lease", async () => {
   const { store } = new SmallEtcd().connect();
   const lease = await store.lease(9);
   const before = getEventListeners(lease.signal, "abort").length;
@@ -133,7 +133,7 @@ test("what was released leaves no listener behind on a lease of the program's ow
   await lease.release();
 });
 
-test("Semaphore: a place whose put failed late is left", async () => {
+test("Semaphore: the waiter key is deleted if its put fails after being applied", async () => {
   const etcd = new SmallEtcd();
   const { store } = etcd.connect();
   const lease = await store.lease(9);
@@ -145,7 +145,7 @@ test("Semaphore: a place whose put failed late is left", async () => {
   await lease.release();
 });
 
-test("Mutex: work that failed is told of though the release fails too", async () => {
+test("Mutex: run() reports the callback's error even if the release also fails", async () => {
   const etcd = new SmallEtcd();
   const run = new Mutex(etcd.connect().store, "x").run(() => {
     etcd.onCall = unreachable;

@@ -17,7 +17,7 @@ function schedule(etcd: SmallEtcd): { runs: Date[]; end: Promise<void>; stop: Ab
   return { runs, end, stop };
 }
 
-test("Schedule: a due time that comes while servers are away is taken when they are back", async () => {
+test("Schedule: a run that falls due during an outage happens when the servers recover", async () => {
   const etcd = new SmallEtcd();
   const { runs, end, stop } = schedule(etcd);
   await etcd.time.advanceSettled(1_000);
@@ -33,7 +33,7 @@ test("Schedule: a due time that comes while servers are away is taken when they 
   await end;
 });
 
-test("Schedule: a due time that may have been taken without an answer is left out", async () => {
+test("Schedule: a run is skipped if the response to its claim is lost", async () => {
   const etcd = new SmallEtcd();
   const { runs, end, stop } = schedule(etcd);
   await etcd.time.advanceSettled(1_000);
@@ -51,7 +51,7 @@ test("Schedule: a due time that may have been taken without an answer is left ou
   await end;
 });
 
-test("Schedule: a full store, or a proposal that is dropped, does not end it", async () => {
+test("Schedule: a full store or a dropped proposal does not stop the schedule", async () => {
   for (const code of ["NoSpace", "ProposalDropped"] as const) {
     const etcd = new SmallEtcd();
     const { runs, end, stop } = schedule(etcd);
@@ -68,7 +68,7 @@ test("Schedule: a full store, or a proposal that is dropped, does not end it", a
   }
 });
 
-test("Schedule: a refusal ends it", async () => {
+test("Schedule: a permission error stops the schedule", async () => {
   const etcd = new SmallEtcd();
   etcd.onCall = () => {
     throw refusal("PermissionDenied");
@@ -79,7 +79,7 @@ test("Schedule: a refusal ends it", async () => {
   );
 });
 
-test("Schedule: it ends with its client, and not only at the next due time", async () => {
+test("Schedule: closing the client stops the schedule without waiting for the next run", async () => {
   const etcd = new SmallEtcd();
   const { client, store } = etcd.connect();
   const { signal } = new AbortController();
@@ -90,7 +90,7 @@ test("Schedule: it ends with its client, and not only at the next due time", asy
   assert.equal(etcd.time.waitingCount, 0);
 });
 
-test("Schedule: it ends with its signal though the server is silent", async () => {
+test("Schedule: aborting the signal stops the schedule even if the server is unresponsive", async () => {
   const etcd = new SmallEtcd();
   etcd.silent.add("a:1");
   const { end, stop } = schedule(etcd);

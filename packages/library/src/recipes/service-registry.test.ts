@@ -7,7 +7,7 @@ const refusePuts = (method: string): void => {
   if (method === "Put") throw refusal("PermissionDenied");
 };
 
-test("a registration that fails leaves no lease", async () => {
+test("a failed registration leaks no lease", async () => {
   const etcd = new SmallEtcd();
   const registry = new ServiceRegistry(etcd.connect().store);
   etcd.onCall = refusePuts;
@@ -15,7 +15,7 @@ test("a registration that fails leaves no lease", async () => {
   assert.equal(etcd.leases.size, 0);
 });
 
-test("a registration that cannot be healed for a while leaves no leases", async () => {
+test("repeated failures to restore a registration leak no leases", async () => {
   const etcd = new SmallEtcd();
   const registry = new ServiceRegistry(etcd.connect().store);
   const registration = await registry.register("web", { address: "a:1" }, { ttlSeconds: 3 });
@@ -32,7 +32,7 @@ test("a registration that cannot be healed for a while leaves no leases", async 
   assert.deepEqual([etcd.keys, etcd.leases.size], [[], 0]);
 });
 
-test("methods of a registration can be handed on as they are", async () => {
+test("registry and registration methods can be passed as callbacks", async () => {
   const registry = new ServiceRegistry(new SmallEtcd().connect().store);
   const registration = await registry.register("web", { address: "a:1" });
   const found = await Promise.all(["web", "web"].map(registry.instances, registry));
@@ -41,7 +41,7 @@ test("methods of a registration can be handed on as they are", async () => {
   assert.deepEqual(await registry.instances("web"), []);
 });
 
-test("a registration ends with its client", async () => {
+test("a registration stops when its client is closed", async () => {
   const etcd = new SmallEtcd();
   const { client, store } = etcd.connect();
   await new ServiceRegistry(store).register("web", { address: "a:1" });
@@ -50,7 +50,7 @@ test("a registration ends with its client", async () => {
   assert.equal(etcd.time.waitingCount, 0);
 });
 
-test("a value that is no instance hides none of the others", async () => {
+test("a value that is not an instance does not hide the valid instances", async () => {
   const { store } = new SmallEtcd().connect();
   const registry = new ServiceRegistry(store);
   const registration = await registry.register("web", { address: "a:1" });

@@ -16,7 +16,7 @@ test("Topic: a message is decoded once, and shown in logs", async () => {
   }
 });
 
-test("Topic: a message that cannot be read does not stand in the way of the next one", async () => {
+test("Topic: an undecodable message does not block the next one", async () => {
   const { store } = new SmallEtcd().connect();
   const topic = new Topic(store.json<number>(), "t");
   const from = await topic.publish(1);

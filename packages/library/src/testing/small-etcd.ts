@@ -1,6 +1,7 @@
 /**
- * A store behind the client's channel port, for tests: no sockets, no waiting, and calls that fail
- * when a test says so. It knows what leases and recipes ask for; a lease ends when a test ends it.
+ * An in-memory fake etcd that implements the client's channel interface, with no sockets or delays
+ * and with injectable failures. It supports the calls that leases and recipes need. Leases expire
+ * only when a test calls `endLease`.
  */
 
 import { bytesToLatin1, SeededRandom } from "@kvorum/base";
@@ -23,29 +24,32 @@ import { SmallStream } from "./small-stream.ts";
 
 export class SmallEtcd {
   readonly time = new FakeTime();
-  /** Method names such as `Txn`, in order. */
+  /** The method name of each call received, such as `Txn`, in order. */
   readonly calls: string[] = [];
   /** The time to live of each lease in seconds. */
   readonly leases = new Map<bigint, number>();
-  /** What it throws is how the call fails. */
+  /** Runs before each call. Throw from it to fail the call with that error. */
   onCall: (method: string, metadata: CallMetadata) => void = () => {};
-  /** Endpoints that take calls and never answer. */
+  /** Endpoints that accept calls and never respond. */
   readonly silent = new Set<string>();
-  /** What its members say they are. Those before 3.5.8 tell their progress at once. */
+  /**
+   * The version that the members report. Members before 3.5.8 respond to progress requests
+   * immediately.
+   */
   version = "3.7.1";
-  /** Events stay behind here, as on a busy member, while there is a list. */
+  /** While non-null, watch events are queued here instead of delivered, as on a busy member. */
   heldEvents: (() => void)[] | null = null;
-  /** The same after the call was carried out. */
+  /** Runs after a call was executed. Throw from it to simulate a lost response. */
   onResponse: (method: string) => void = () => {};
   #revision = 1;
   #compactRevision = 0;
   #entries: mvccpb.KeyValue[] = [];
   readonly #history: mvccpb.Event[] = [];
-  /** What the one that is being carried out has written. */
+  /** The events written by the transaction in progress. */
   #transaction: mvccpb.Event[] | null = null;
   readonly #watches = new Map<SmallStream, pb.WatchCreateRequest>();
 
-  /** Keys and values as a program has them, and the client below. */
+  /** Returns a Store connected to this fake, and its underlying client. */
   connect(
     credentials: Credentials | null = null,
     options: Partial<ClientOptions> = {},
@@ -93,7 +97,9 @@ export class SmallEtcd {
     };
   }
 
-  /** How a call ends that nobody answers. */
+  /**
+   * Resolves with the failure of a call that gets no response, once it times out or is canceled.
+   */
   #silence(timeoutMs: number | null, signal: AbortSignal | null): Promise<CallFailure> {
     return new Promise((resolve) => {
       const end = (status: number, message: string): void =>
@@ -107,14 +113,17 @@ export class SmallEtcd {
     return this.#entries.map(({ key }) => bytesToLatin1(key));
   }
 
-  /** Ends a lease with its keys. */
+  /** Expires a lease and deletes its keys. */
   endLease(id: bigint): void {
     this.leases.delete(id);
     const keys = this.#entries.filter(({ lease }) => lease === id);
     if (keys.length > 0) this.#write(() => keys.map((entry) => this.#remove(entry)));
   }
 
-  /** Forgets the history, with some revisions of its own, so that who goes on from now is too late. */
+  /**
+   * Advances the revision and compacts up to it, so that a watch resuming from the previous
+   * revision fails.
+   */
   compact(): void {
     this.#revision += 2;
     this.#compactRevision = this.#revision;
@@ -192,7 +201,7 @@ export class SmallEtcd {
     return stream;
   }
 
-  /** One watch on each stream. */
+  /** Handles a watch request. Supports one watch per stream. */
   #watch(stream: SmallStream, message: pb.WatchRequest): void {
     const { createRequest: request, progressRequest } = message;
     const header = { revision: this.#revision };
@@ -266,7 +275,10 @@ export class SmallEtcd {
     return result === pb.CompareResult.GREATER ? difference > 0 : difference === 0;
   }
 
-  /** What a transaction writes has one revision, and is told together. */
+  /**
+   * Runs `work` as a transaction: its writes share one revision and are delivered to watchers
+   * together.
+   */
   #together<Result>(work: () => Result): Result {
     const events: mvccpb.Event[] = [];
     this.#transaction = events;
@@ -316,7 +328,7 @@ export class SmallEtcd {
 
 const methodOf = (path: string): string => path.slice(path.lastIndexOf("/") + 1);
 
-/** How a server refuses a call. */
+/** Returns the failure with which a server rejects a call for the given error code. */
 export function refusal(code: ErrorCode): CallFailure {
   const { status, text } = errorTable[code];
   return new CallFailure({ status, message: text, isSent: true });

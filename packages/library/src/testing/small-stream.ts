@@ -1,4 +1,4 @@
-/** One stream of a store for tests: what is delivered waits until it is read. */
+/** A fake stream for SmallEtcd. Delivered messages are queued until they are read. */
 
 import type { ChannelStream } from "@kvorum/client";
 import { CallFailure } from "@kvorum/client";

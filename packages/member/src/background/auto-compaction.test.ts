@@ -12,9 +12,11 @@ interface Compaction {
 }
 
 /**
- * Runs a policy on every member of a cluster that gains one revision a second, in fake time.
- * @param options.leader - who leads at that time; null: none of these members.
- * @param options.isLost - the log does not take the compaction that is asked for then.
+ * Runs a policy on every member of a cluster that advances one revision per second, on a fake
+ * clock.
+ * @param options.leader - returns the leader at the given time, or null if none of these members
+ *   leads.
+ * @param options.isLost - whether a compaction proposed at the given time is dropped.
  */
 function simulate(
   policy: AutoCompactionPolicy,
@@ -53,7 +55,7 @@ function simulate(
   return compactions;
 }
 
-test("periodic compaction keeps at least its window and comes once per interval", () => {
+test("periodic compaction retains at least its window and runs once per interval", () => {
   const windowMs = 600_000;
   const compactions = simulate({ mode: "periodic", windowMs }, 2 * HOUR_MS);
   assert.ok(compactions.length >= 10);
@@ -63,14 +65,14 @@ test("periodic compaction keeps at least its window and comes once per interval"
   }
 });
 
-test("periodic compaction with a window of many hours comes every hour after the first window", () => {
+test("periodic compaction with a window of many hours runs hourly after the first window", () => {
   const windowMs = 5 * HOUR_MS;
   const compactions = simulate({ mode: "periodic", windowMs }, 10 * HOUR_MS);
   assert.ok(compactions[0]!.atMs >= windowMs);
   assert.ok(compactions.length >= 4 && compactions.length <= 6);
 });
 
-test("periodic compaction goes on where leaders change more often than the window", () => {
+test("periodic compaction still runs if the leader changes more often than once per window", () => {
   const windowMs = 10 * HOUR_MS;
   const leader = (nowMs: number): number => Math.floor(nowMs / (8 * HOUR_MS)) % 3;
   const compactions = simulate({ mode: "periodic", windowMs }, 100 * HOUR_MS, { leader });
@@ -80,7 +82,7 @@ test("periodic compaction goes on where leaders change more often than the windo
   }
 });
 
-test("a lost compaction is asked for again with the next sample, though nothing was written", () => {
+test("a dropped compaction is retried at the next sample, even without new writes", () => {
   const windowMs = 10 * HOUR_MS;
   const compactions = simulate({ mode: "periodic", windowMs }, 20 * HOUR_MS, {
     isLost: (nowMs) => nowMs < 10.3 * HOUR_MS,
@@ -90,7 +92,7 @@ test("a lost compaction is asked for again with the next sample, though nothing 
   assert.deepEqual(hours, [10.1, 10.2, 10.3]);
 });
 
-test("revision compaction keeps the number of revisions", () => {
+test("revision compaction retains the configured number of revisions", () => {
   const compactions = simulate({ mode: "revision", keepRevisions: 100 }, 1_800_000);
   assert.deepEqual(
     compactions.map(({ revision }) => revision),
@@ -98,7 +100,7 @@ test("revision compaction keeps the number of revisions", () => {
   );
 });
 
-test("a member that does not lead compacts nothing", () => {
+test("a non-leader does not compact", () => {
   const leader = (): null => null;
   for (const policy of [
     { mode: "periodic", windowMs: 60_000 },

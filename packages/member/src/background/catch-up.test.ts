@@ -4,7 +4,9 @@ import { FakeTime } from "@kvorum/base/testing";
 import type { CatchUpState, WatchHub } from "@kvorum/store";
 import { CatchUp } from "./catch-up.ts";
 
-/** A hub whose passes end as the list says, the last state for good. */
+/**
+ * Creates a CatchUp with a fake hub whose passes return `states` in order, repeating the last one.
+ */
 function catchUp(...states: CatchUpState[]) {
   const time = new FakeTime();
   const passesMs: number[] = [];
@@ -20,10 +22,10 @@ function catchUp(...states: CatchUpState[]) {
   return { time, passesMs, during, part };
 }
 
-test("CatchUp runs slice after slice while watchers are behind, then not at all", () => {
+test("CatchUp runs consecutive slices while watchers are behind, then goes idle", () => {
   const { time, passesMs, part } = catchUp("behind", "behind", "idle");
   time.advance(100);
-  assert.deepEqual(passesMs, [], "nobody has asked for it");
+  assert.deepEqual(passesMs, [], "nothing runs before wake()");
   part.wake();
   part.wake();
   time.advance(1000);
@@ -31,7 +33,7 @@ test("CatchUp runs slice after slice while watchers are behind, then not at all"
   assert.equal(time.waitingCount, 0);
 });
 
-test("CatchUp tries full streams every 10 ms, and at once when one has room again", () => {
+test("CatchUp retries full streams every 10 ms, and immediately when one drains", () => {
   const { time, passesMs, part } = catchUp("blocked", "blocked", "blocked", "idle");
   part.wake();
   time.advance(19);
@@ -39,12 +41,12 @@ test("CatchUp tries full streams every 10 ms, and at once when one has room agai
   part.wake();
   part.wake();
   time.advance(0);
-  assert.deepEqual(passesMs, [0, 10, 19], "the pause is cut short, once");
+  assert.deepEqual(passesMs, [0, 10, 19], "the delay is interrupted only once");
   time.advance(100);
   assert.deepEqual(passesMs, [0, 10, 19, 29]);
 });
 
-test("CatchUp ends with stop(), in a pause or in a pass", () => {
+test("stop() stops CatchUp during a delay or during a pass", () => {
   const paused = catchUp("blocked");
   paused.part.wake();
   paused.time.advance(5);

@@ -5,7 +5,7 @@ import type { Store } from "@kvorum/store";
 import { recordLog } from "../testing/fakes.ts";
 import { CompactionJobs } from "./compaction-jobs.ts";
 
-/** Deletes up to revision 10 in two slices. */
+/** Sets up a compaction to revision 10 that takes two slices. */
 function compaction(compactionBatchLimit = 1) {
   const steps: (number | "commit")[] = [];
   const time = new FakeTime();
@@ -38,7 +38,7 @@ function compaction(compactionBatchLimit = 1) {
   return { jobs, state, steps, time, told };
 }
 
-test("whoever waits for a compaction is told when its deletions are done", () => {
+test("compaction waiters are notified when the deletions are done", () => {
   const { jobs, time, told } = compaction();
   time.advance(10);
   assert.equal(told.length, 0);
@@ -48,7 +48,7 @@ test("whoever waits for a compaction is told when its deletions are done", () =>
   assert.deepEqual(told, [10, 0]);
 });
 
-test("whoever waits for a compaction is told when another store comes, where it is done", () => {
+test("compaction waiters are notified when an already compacted store replaces the current one", () => {
   const { jobs, state, time, told } = compaction();
   time.advance(10);
   Object.assign(state, { slicesLeft: 0, finishedCompactRevision: 10 });
@@ -56,7 +56,7 @@ test("whoever waits for a compaction is told when another store comes, where it 
   assert.deepEqual(told, [10]);
 });
 
-test("a batch takes several slices, and one commit and one pause follow it", () => {
+test("a batch takes several slices and is followed by one commit and one delay", () => {
   const { state, steps, time, told } = compaction(600);
   state.slicesLeft = 5;
   time.advance(19);

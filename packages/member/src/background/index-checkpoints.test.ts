@@ -17,7 +17,7 @@ function checkpoints(state: { revision: number; checkpointRevision: number; keys
   return { part, ends, failures, store: store as { revision: number } };
 }
 
-test("check() writes a checkpoint after a million revisions, and after twice as many as keys", () => {
+test("check() writes a checkpoint after max(one million, twice the key count) revisions", () => {
   for (const [keysCount, revisions, isDue] of [
     [10, 999_999, false],
     [10, 1_000_000, true],
@@ -31,7 +31,7 @@ test("check() writes a checkpoint after a million revisions, and after twice as 
   }
 });
 
-test("check() starts no second one while one is written", () => {
+test("check() does not start a second checkpoint while one is being written", () => {
   const { part, ends } = checkpoints({ keysCount: 1, checkpointRevision: 0, revision: 2_000_000 });
   part.check();
   part.check();
@@ -41,7 +41,7 @@ test("check() starts no second one while one is written", () => {
   assert.equal(ends.length, 2);
 });
 
-test("refresh() waits for a checkpoint that is older than the store, and for no other", async () => {
+test("refresh() writes and awaits a checkpoint only if the last one is stale", async () => {
   const fresh = checkpoints({ keysCount: 1, checkpointRevision: 7, revision: 7 });
   await fresh.part.refresh();
   assert.equal(fresh.ends.length, 0);
@@ -51,7 +51,7 @@ test("refresh() waits for a checkpoint that is older than the store, and for no 
   const refreshed = old.part.refresh().then(() => {
     isDone = true;
   });
-  // One is under way: whoever asks now takes what there is.
+  // A checkpoint is already in progress, so a second refresh() returns without waiting.
   await old.part.refresh();
   assert.equal(isDone, false);
   assert.equal(old.ends.length, 1);
@@ -59,7 +59,7 @@ test("refresh() waits for a checkpoint that is older than the store, and for no 
   await refreshed;
 });
 
-test("a checkpoint that is cut short by a stop is no failure; anything else is", async () => {
+test("a checkpoint interrupted by shutdown is not a failure, but any other error is", async () => {
   const { part, ends, failures } = checkpoints({
     keysCount: 1,
     checkpointRevision: 1,

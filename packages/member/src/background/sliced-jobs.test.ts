@@ -61,7 +61,7 @@ test("jobs that arrive together share one slice per iteration", () => {
   assert.equal(results.at(-1), "f", "no job is ahead of it");
 });
 
-test("many short jobs that had to wait share their slices", () => {
+test("many queued short jobs share slices", () => {
   const { loop, results, start } = fixture();
   for (let i = 0; i < 2000; i++) start("a", 1, 0.01);
   let iterations = 0;

@@ -41,7 +41,7 @@ function site(change: {
   return { voter, calls };
 }
 
-test("only the second voter of two that has never started may be left out", () => {
+test("a voter is absent only if it is the other one of two and has never started", () => {
   const own = member(1n, "a");
   for (const [change, expected] of [
     [{}, true],
@@ -58,10 +58,10 @@ test("only the second voter of two that has never started may be left out", () =
     const options = change as Parameters<typeof site>[0];
     assert.equal(site(options).voter.is(2n), expected, JSON.stringify(Object.keys(change)));
   }
-  assert.equal(site({}).voter.is(1n), false, "the member itself");
+  assert.equal(site({}).voter.is(1n), false, "the local member is never absent");
 });
 
-test("goOnWithout() has this member stand for election alone", () => {
+test("goOnWithout() makes this member campaign as the only voter", () => {
   const { voter, calls } = site({});
   voter.goOnWithout(2n);
   assert.deepEqual(calls, ["without 2", "campaign", "changed"]);

@@ -30,7 +30,7 @@ function started(release: string, stored: string | null) {
   return { version, members, backend, lines, failures };
 }
 
-test("ClusterVersion admits a start on the data of its own release or an older one", () => {
+test("ClusterVersion allows startup on data from the same or an older release", () => {
   for (const stored of [null, "3.0.0", "3.6.0"]) {
     const { version, lines, failures } = started("3.6.4", stored);
     assert.equal(version.admitsStart(), true);
@@ -38,7 +38,7 @@ test("ClusterVersion admits a start on the data of its own release or an older o
   }
 });
 
-test("ClusterVersion goes on from a stored version that no cluster decides", () => {
+test("ClusterVersion recovers from an implausible stored cluster version", () => {
   for (const [followed, known] of [
     ["3.7.0", "3.7.0"],
     ["nonsense", null],
@@ -55,7 +55,7 @@ test("ClusterVersion goes on from a stored version that no cluster decides", () 
   }
 });
 
-test("ClusterVersion refuses a start in a cluster that has gone beyond the own release", () => {
+test("ClusterVersion refuses to start if the cluster version is newer than the local release", () => {
   const { version, lines, failures } = started("3.6.4", "3.7.0");
   assert.equal(version.admitsStart(), false);
   assert.equal(failures.length, 1);
@@ -67,7 +67,7 @@ test("ClusterVersion refuses a start in a cluster that has gone beyond the own r
   assert.equal(fields["determined-cluster-version"], "3.7");
 });
 
-test("ClusterVersion fails a member that hears of a version beyond its release", () => {
+test("ClusterVersion fails the member when the cluster version rises above its release", () => {
   const { version, members, failures } = started("3.6.4", "3.6.0");
   version.follow();
   assert.equal(failures.length, 0);

@@ -9,7 +9,10 @@ import { CorruptionMonitor, checkBeforeServing } from "./corruption-monitor.ts";
 
 const OWN = 0xan;
 
-/** What the own member and the others hold; `others` by id, each with its answer. */
+/**
+ * The local member's state in a fake cluster. `cluster()` takes the peers' responses separately, in
+ * `others`, keyed by member ID.
+ */
 interface Cluster {
   own: StoredHash[];
   stored: StoredHash[];
@@ -72,19 +75,19 @@ const refuse = (code: "FutureRev" | "Compacted" | "ClusterIDMismatch") => (): Pe
   throw new RequestError(code);
 };
 
-test("checkBeforeServing() passes when all members agree, asking at the own revision", async () => {
+test("checkBeforeServing() passes when all members agree at the local revision", async () => {
   const { ports, requests, lines } = cluster({ 1: () => told(1), 2: () => told(1) });
   assert.equal(await checkBeforeServing(ports), null);
   assert.deepEqual(requests.asked, ["hashKv(5) http://1", "hashKv(5) http://2"]);
   assert.equal(lines.at(-1), "info: initial corruption checking passed; no corruption");
 });
 
-test("checkBeforeServing() refuses the start when a member differs under the same compaction", async () => {
+test("checkBeforeServing() prevents startup if a peer's hash differs at the same compact revision", async () => {
   const { ports } = cluster({ 1: () => told(1), 2: () => told(9) });
   assert.equal(await checkBeforeServing(ports), "a found data inconsistency with peers");
 });
 
-test("checkBeforeServing() only logs what proves nothing", async () => {
+test("checkBeforeServing() only logs inconclusive results", async () => {
   const { ports, lines } = cluster({
     1: () => told(9, { compactRevision: 3 }),
     2: refuse("FutureRev"),
@@ -106,7 +109,7 @@ test("checkBeforeServing() only logs what proves nothing", async () => {
   assert.ok(lines.includes("warn: found different compact revision values from remote peer"));
 });
 
-test("checkPeriodically() is content with members that agree or are behind", async () => {
+test("checkPeriodically() accepts members that agree or are behind", async () => {
   const { monitor, alarms, lines } = cluster(
     {
       1: () => told(1),
@@ -120,7 +123,7 @@ test("checkPeriodically() is content with members that agree or are behind", asy
   assert.equal(lines.at(-1), "info: finished peer corruption check");
 });
 
-test("checkPeriodically() raises one alarm, for the first finding", async () => {
+test("checkPeriodically() raises one alarm, for the first mismatch", async () => {
   const rows: readonly (readonly [StoredHash[], PeerHash, bigint])[] = [
     [[hashed(1), hashed(2)], told(9), OWN],
     [[hashed(1)], told(1, { revision: 6 }), 1n],
@@ -144,7 +147,7 @@ test("checkPeriodically() reads the second hash only after the linearizable read
   assert.deepEqual(alarms, []);
 });
 
-test("CorruptionMonitor checks by the clock, on the leader alone", async () => {
+test("CorruptionMonitor checks periodically, and only on the leader", async () => {
   const { monitor, time, requests, state, lines, failures } = cluster({ 1: () => told(1) });
   monitor.start();
   state.isLeader = false;
@@ -163,7 +166,7 @@ test("CorruptionMonitor checks by the clock, on the leader alone", async () => {
   assert.equal(time.waitingCount, 0);
 });
 
-test("CorruptionMonitor starts no timer for a check that is off", () => {
+test("CorruptionMonitor starts no timer for a disabled check", () => {
   const { ports, time } = cluster({});
   new CorruptionMonitor(ports, { periodicMs: 0, compactHashMs: 0 }).start();
   assert.equal(time.waitingCount, 0);
@@ -185,7 +188,7 @@ test("checkCompactHashes() stops at the newest hash on which the whole cluster a
   assert.ok(lines.includes("info: successfully checked hash on whole cluster"));
 });
 
-test("checkCompactHashes() goes to an older hash when not all could be compared", async () => {
+test("checkCompactHashes() falls back to an older hash if some members could not be compared", async () => {
   const { monitor, requests, alarms } = cluster(
     {
       1: () => told(1),
@@ -201,7 +204,7 @@ test("checkCompactHashes() goes to an older hash when not all could be compared"
   assert.deepEqual(alarms, []);
 });
 
-test("checkCompactHashes() accuses who differs from the majority, the leader too", async () => {
+test("checkCompactHashes() raises an alarm for each member that differs from the majority, even the leader", async () => {
   const follower = cluster({ 1: () => told(2), 2: () => told(1) }, { stored: [hashed(1, 9)] });
   await follower.monitor.checkCompactHashes();
   assert.deepEqual(follower.alarms, [1n]);
@@ -216,7 +219,7 @@ test("checkCompactHashes() accuses who differs from the majority, the leader too
   assert.deepEqual(several.alarms, [1n, 3n]);
 });
 
-test("checkCompactHashes() accuses nobody by name without a majority", async () => {
+test("checkCompactHashes() raises an alarm with member ID 0 if there is no majority", async () => {
   const pair = cluster({ 1: () => told(2) }, { stored: [hashed(1, 9)] });
   await pair.monitor.checkCompactHashes();
   assert.deepEqual(pair.alarms, [0n]);
@@ -225,7 +228,7 @@ test("checkCompactHashes() accuses nobody by name without a majority", async () 
   assert.deepEqual(silent.alarms, [0n]);
 });
 
-test("CorruptionMonitor raises nothing once it is stopped", async () => {
+test("CorruptionMonitor raises no alarm after it is stopped", async () => {
   const { monitor, alarms } = cluster({ 1: () => told(2) }, { stored: [hashed(1, 9)] });
   const checks = [monitor.checkPeriodically(), monitor.checkCompactHashes()];
   monitor.stop();
@@ -233,13 +236,13 @@ test("CorruptionMonitor raises nothing once it is stopped", async () => {
   assert.deepEqual(alarms, []);
 });
 
-test("checkPeriodically() takes a member at the leader's own revision for sound", async () => {
+test("checkPeriodically() accepts a matching member at exactly the leader's revision", async () => {
   const { monitor, alarms } = cluster({ 1: () => told(1) });
   await monitor.checkPeriodically();
   assert.deepEqual(alarms, []);
 });
 
-test("checkCompactHashes() of a member that is alone proves nothing", async () => {
+test("checkCompactHashes() is inconclusive in a single-member cluster", async () => {
   const { monitor, alarms, lines } = cluster({}, { stored: [hashed(1, 9), hashed(1, 8)] });
   await monitor.checkCompactHashes();
   assert.deepEqual(alarms, []);

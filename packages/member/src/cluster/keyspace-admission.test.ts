@@ -43,7 +43,7 @@ function start(versions: (url: string) => PeerVersions | Promise<PeerVersions>) 
 
 const go = (server: string): PeerVersions => ({ server, cluster: null, storage: null });
 
-test("KeyspaceAdmission believes members that apply the v2 API, and asks again later", async () => {
+test("KeyspaceAdmission caches that peers apply v2 entries, and queries them again later", async () => {
   const { check, time, asked } = start((url) =>
     url.includes("2") ? go("3.4.23") : { ...go("3.7.1"), isKvorum: true, appliesV2: true },
   );
@@ -55,7 +55,7 @@ test("KeyspaceAdmission believes members that apply the v2 API, and asks again l
   assert.equal(asked(), 4);
 });
 
-test("KeyspaceAdmission refuses while a member would end by such an entry", async () => {
+test("KeyspaceAdmission rejects requests while a v2 entry would crash a peer", async () => {
   let other: PeerVersions = { ...go("3.7.1"), isKvorum: true };
   const { check, time } = start(() => other);
   assert.equal((await check())?.code, "NotCapable");
@@ -67,14 +67,14 @@ test("KeyspaceAdmission refuses while a member would end by such an entry", asyn
   assert.equal(await check(), null);
 });
 
-test("KeyspaceAdmission lets requests pass while a member cannot be reached", async () => {
+test("KeyspaceAdmission admits requests while a member is unreachable", async () => {
   const { check } = start(() => {
     throw new PeerRequestError("unreachable");
   });
   assert.equal(await check(), null);
 });
 
-test("KeyspaceAdmission keeps no request waiting while a silent member is asked again", async () => {
+test("KeyspaceAdmission does not delay requests while it re-queries an unresponsive member", async () => {
   const silent: (() => void)[] = [];
   let isFirst = true;
   const { check, time, asked } = start(async (url) => {
@@ -85,7 +85,7 @@ test("KeyspaceAdmission keeps no request waiting while a silent member is asked 
   });
   assert.equal(await check(), null);
   time.advance(3001);
-  // Member 3 does not answer until the end of the test.
+  // Member 3 does not respond until the end of the test.
   assert.equal(await check(), null);
   assert.equal(await check(), null);
   assert.equal(asked(), 3);

@@ -4,7 +4,7 @@ import type { RequestError } from "@kvorum/proto";
 import type { KeyspaceRequest } from "@kvorum/store";
 import { KeyspaceProposals } from "./keyspace-proposals.ts";
 
-test("KeyspaceProposals refuses paths outside the part of the tree that a request may change", () => {
+test("KeyspaceProposals rejects paths outside the subtree that a request may modify", () => {
   let proposed = 0;
   const proposals = new KeyspaceProposals({
     proposer: {

@@ -57,7 +57,7 @@ function changes() {
   return { part, loop, members, proposed, wanted, propose, applied, outcomes, absent, readers };
 }
 
-test("whoever proposes a change hears of its own, once, unless they gave up", () => {
+test("a proposer is notified once, only of its own change, unless it canceled", () => {
   const { proposed, propose, applied, outcomes } = changes();
   propose(2n);
   const giveUp = propose(3n);
@@ -73,7 +73,7 @@ test("whoever proposes a change hears of its own, once, unless they gave up", ()
   assert.deepEqual(outcomes, ["TooManyLearners", "done"]);
 });
 
-test("a change that has waited for another one is judged by what that has left", () => {
+test("a queued change is revalidated against the result of the previous change", () => {
   const { loop, members, outcomes, propose, wanted } = changes();
   propose(2n);
   propose(3n);
@@ -86,7 +86,7 @@ test("a change that has waited for another one is judged by what that has left",
   assert.equal(outcomes.length, 1);
 });
 
-test("changes are refused after a stop and beyond the limit, and all end with failAll()", () => {
+test("changes are rejected after shutdown or over the limit, and failAll() fails all pending ones", () => {
   const { part, loop, proposed, propose, outcomes } = changes();
   for (let i = 0; i < MAX_WAITING_CHANGES; i++) propose(2n);
   assert.deepEqual(outcomes, []);
@@ -101,11 +101,15 @@ test("changes are refused after a stop and beyond the limit, and all end with fa
   assert.equal(proposed.length, MAX_WAITING_CHANGES);
 });
 
-test("a voter that never came is removed without its vote, when this member leads without it", () => {
+test("a voter that never started is removed without its vote, once this member leads alone", () => {
   const { absent, proposed, propose, readers, outcomes } = changes();
   absent.id = 2n;
   propose(2n);
-  assert.deepEqual([absent.without.length, proposed.length], [0, 1], "only a removal");
+  assert.deepEqual(
+    [absent.without.length, proposed.length],
+    [0, 1],
+    "only a removal bypasses the absent voter",
+  );
   propose(2n, ConfChangeRemoveNode);
   assert.deepEqual([absent.without, proposed.length], [[2n], 1]);
   readers[0]!(null);
@@ -114,7 +118,7 @@ test("a voter that never came is removed without its vote, when this member lead
   assert.deepEqual(outcomes, []);
 });
 
-test("once raft goes on without the voter, its removal is proposed whatever happens but a stop", () => {
+test("once raft proceeds without the voter, its removal is retried on every error except Stopped", () => {
   const { absent, applied, proposed, propose, readers, outcomes } = changes();
   absent.id = 2n;
   const giveUp = propose(2n, ConfChangeRemoveNode);
@@ -127,7 +131,7 @@ test("once raft goes on without the voter, its removal is proposed whatever happ
   assert.deepEqual([readers.length, proposed.length], [0, 1]);
   assert.equal(proposed[0]!.nodeId, 2n);
   applied(proposed[0]!.id);
-  assert.deepEqual(outcomes, [], "its caller has left");
+  assert.deepEqual(outcomes, [], "the caller has canceled");
 
   absent.id = 3n;
   propose(3n, ConfChangeRemoveNode);
@@ -135,7 +139,7 @@ test("once raft goes on without the voter, its removal is proposed whatever happ
   assert.deepEqual([readers.length, proposed.length, outcomes], [0, 1, ["Stopped"]]);
 });
 
-test("the removal of a voter that never came is proposed again when another change was taken", () => {
+test("the removal of an absent voter is proposed again if another change was accepted first", () => {
   const { absent, applied, part, proposed, propose, readers, outcomes } = changes();
   absent.id = 2n;
   propose(3n);
@@ -151,7 +155,7 @@ test("the removal of a voter that never came is proposed again when another chan
   assert.equal(outcomes.length, 2);
 });
 
-test("view() takes a member for healthy that is connected for five seconds", () => {
+test("view() treats a member as healthy after it has been connected for five seconds", () => {
   const { part } = changes();
   assert.equal(part.view().isActive(2n), true);
   assert.equal(part.view().isConnected(2n), true);

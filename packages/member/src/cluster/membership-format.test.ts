@@ -10,7 +10,7 @@ const never = new AbortController().signal;
 const go = (server: string): PeerVersions => ({ server, cluster: null, storage: null });
 const kvorum: PeerVersions = { ...go("3.7.1"), isKvorum: true };
 
-test("chooseForm() never picks a form that would end a member", () => {
+test("chooseForm() never picks an entry format that would crash a member", () => {
   const rows: readonly (readonly [
     clusterVersion: string | null,
     others: readonly (PeerVersions | null)[],
@@ -39,7 +39,7 @@ test("chooseForm() never picks a form that would end a member", () => {
   }
 });
 
-test("settleForm() asks again for a while when silent members matter", async () => {
+test("settleForm() retries for a while if the choice depends on unresponsive members", async () => {
   const time = new FakeTime();
   let asks = 0;
   let third: PeerVersions | null = null;
@@ -63,7 +63,7 @@ test("settleForm() asks again for a while when silent members matter", async () 
   assert.equal(await settling, "v3");
 });
 
-test("settleForm() decides without a member that stays silent", async () => {
+test("settleForm() decides without a member that stays unresponsive", async () => {
   const time = new FakeTime();
   const settling = settleForm({
     clusterVersion: () => null,
@@ -77,7 +77,7 @@ test("settleForm() decides without a member that stays silent", async () => {
   assert.equal(time.waitingCount, 0);
 });
 
-test("settleForm() waits for nobody after its signal, and leaves no timer behind", async () => {
+test("settleForm() stops waiting when its signal is aborted, and leaks no timer", async () => {
   const time = new FakeTime();
   const caller = new AbortController();
   const settling = settleForm({
@@ -94,7 +94,7 @@ test("settleForm() waits for nobody after its signal, and leaves no timer behind
   assert.equal(await settling, "v2");
 });
 
-test("settleForm() asks nobody once the cluster version says enough", async () => {
+test("settleForm() queries no peer if the cluster version determines the format", async () => {
   const time = new FakeTime();
   const askOthers = () => Promise.reject(new Error("not expected"));
   const ports = { askOthers, clock: time, timers: time, signal: never };
@@ -103,7 +103,7 @@ test("settleForm() asks nobody once the cluster version says enough", async () =
 
 const id = { prefix: 0x694d, low: 0xa1f843e8a302 };
 
-test("encodeSetter() writes the v2 form as Go's writers do, zeros included", () => {
+test("encodeSetter() writes the v2 format as Go does, including zero-valued fields", () => {
   const version = encodeSetter({ kind: "version", version: "3.4.0" }, "v2", id);
   const tail = "2800320038004800500058006000680070007800800100";
   assert.equal(
@@ -121,7 +121,7 @@ test("encodeSetter() writes the v2 form as Go's writers do, zeros included", () 
   assert.ok(bytesToHex(attributes).endsWith(tail));
 });
 
-test("encodeSetter() writes the v3 form as an InternalRaftRequest", () => {
+test("encodeSetter() writes the v3 format as an InternalRaftRequest", () => {
   const attributes = etcdserverpb.decodeInternalRaftRequest(
     encodeSetter({ kind: "attributes", memberId: 7n, name: "n", clientUrls: ["u"] }, "v3", id),
   );

@@ -45,7 +45,7 @@ function promotions() {
   return { part, time, waiting };
 }
 
-test("a promotion that raft has dropped is answered, and nobody waits for it any more", async () => {
+test("a promotion that raft dropped times out, and its waiter is removed", async () => {
   const { part, time, waiting } = promotions();
   const outcome = part
     .promote(2n, () => Promise.resolve(""))
@@ -60,7 +60,7 @@ test("a promotion that raft has dropped is answered, and nobody waits for it any
   assert.equal(waiting.size, 0);
 });
 
-test("a promotion that is applied leaves no timer behind", async () => {
+test("an applied promotion leaks no timer", async () => {
   const { part, time, waiting } = promotions();
   const outcome = part.promote(2n, () => Promise.resolve(""));
   await new Promise(setImmediate);

@@ -28,7 +28,7 @@ function publication() {
       get list() {
         return state.members;
       },
-      // The form of the entries needs no look at the others.
+      // At this cluster version, the entry format is chosen without querying peers.
       clusterVersion: "3.7.0",
     } as unknown as Members,
     requests: new FakePeerRequests(),
@@ -48,7 +48,7 @@ function publication() {
   return { part, state, time, lines, proposed, versions, told, applied };
 }
 
-test("a member publishes its name and URLs once, when a leader and the cluster know it", async () => {
+test("a member publishes its name and URLs once, when there is a leader and it is in the member list", async () => {
   const { part, state, proposed, told, applied } = publication();
   state.hasLeader = false;
   part.check();
@@ -74,7 +74,7 @@ test("a member publishes its name and URLs once, when a leader and the cluster k
   assert.equal(proposed.length, 1);
 });
 
-test("a proposal that fails is made again after a pause", async () => {
+test("a failed proposal is retried after a delay", async () => {
   const { part, time, lines, proposed } = publication();
   part.check();
   await settled();
@@ -87,7 +87,7 @@ test("a proposal that fails is made again after a pause", async () => {
   assert.equal(proposed.length, 2);
 });
 
-test("a snapshot that brings the member's own attributes is as good as the entry", async () => {
+test("a snapshot that contains the member's attributes completes publication", async () => {
   const { part, state, time, lines, proposed, told, applied } = publication();
   const known = { ...OWN, name: "a", clientUrls: ["http://a"] };
   state.members = [known];
@@ -111,10 +111,10 @@ test("a snapshot that brings the member's own attributes is as good as the entry
   const linesCount = lines.length;
   proposed[0]!.waiter.failed(new RequestError("Timeout"));
   await time.advanceSettled(1000);
-  assert.deepEqual([proposed.length, lines.length], [1, linesCount], "nothing is left to do");
+  assert.deepEqual([proposed.length, lines.length], [1, linesCount], "the proposal is not retried");
 });
 
-test("the cluster version is proposed while it is due, by a leader, and told when written", async () => {
+test("only a leader proposes the cluster version, only while it is due, and it reports the write", async () => {
   for (const [isDue, leads, isWritten] of [
     [true, true, true],
     [false, true, false],

@@ -4,7 +4,7 @@ import { FakeTime } from "@kvorum/base/testing";
 import { recordLog } from "../testing/fakes.ts";
 import { MemberRemoved, SelfRemoval } from "./self-removal.ts";
 
-test("a removed member leaves once, after the first delay, and not after a stop", () => {
+test("a removed member exits once, after the first requested delay, and not after shutdown", () => {
   const time = new FakeTime();
   const { log, lines } = recordLog();
   const reported: unknown[] = [];

@@ -16,7 +16,7 @@ const server = (text: string): PeerVersions => ({ server: text, cluster: null, s
 const minors = (...texts: (string | null)[]): (MinorVersion | null)[] =>
   texts.map((text) => (text === null ? null : parseVersion(text)));
 
-test("decideClusterVersion() follows the members up, and a downgrade one step down", () => {
+test("decideClusterVersion() rises with the members' versions, and drops one step for a downgrade", () => {
   const rows: readonly (readonly [
     current: string | null,
     target: string | null,
@@ -45,13 +45,13 @@ test("decideClusterVersion() follows the members up, and a downgrade one step do
   }
 });
 
-test("isDowngradeComplete() wants every member on the target's release", () => {
+test("isDowngradeComplete() requires every member to run the target release", () => {
   assert.equal(isDowngradeComplete("3.6.0", minors("3.6.4", "3.6.0")), true);
   assert.equal(isDowngradeComplete("3.6.0", minors("3.6.4", "3.7.0")), false);
   assert.equal(isDowngradeComplete("3.6.0", minors("3.6.4", null)), false);
 });
 
-test("releaseRefusal() ends a member below the cluster version only", () => {
+test("releaseRefusal() rejects only a member that is older than the cluster version", () => {
   assert.equal(releaseRefusal({ ownServer: "3.7.1", clusterVersion: "3.7.0" }), null);
   assert.equal(releaseRefusal({ ownServer: "3.7.1", clusterVersion: null }), null);
   assert.deepEqual(releaseRefusal({ ownServer: "3.7.1", clusterVersion: "3.10.0" }), {
@@ -60,7 +60,7 @@ test("releaseRefusal() ends a member below the cluster version only", () => {
   });
 });
 
-test("logClusterVersion() tells the first decision from a later one", () => {
+test("logClusterVersion() distinguishes the initial version from an update", () => {
   const { log, lines } = recordLog();
   const ids = { clusterId: "c", memberId: "m" };
   logClusterVersion(log, { ...ids, from: null, to: "3.7.0" });
@@ -106,7 +106,7 @@ function monitored(state: {
   return { time, requests, lines, proposed, dues, writes, failures, monitor, state };
 }
 
-test("VersionMonitor decides at once when leadership begins, and every 4 s from then on", async () => {
+test("VersionMonitor decides immediately on becoming leader, then every 4 s", async () => {
   const { time, requests, proposed, lines, monitor, state } = monitored({
     current: null,
     target: null,
@@ -138,7 +138,7 @@ test("VersionMonitor decides at once when leadership begins, and every 4 s from 
   assert.equal(time.waitingCount, 0);
 });
 
-test("VersionMonitor leaves it to the leader, also when leadership is lost meanwhile", async () => {
+test("VersionMonitor proposes nothing as a follower, or if leadership is lost during a poll", async () => {
   const { time, requests, proposed, monitor, state } = monitored({
     current: null,
     target: null,
@@ -161,7 +161,7 @@ test("VersionMonitor leaves it to the leader, also when leadership is lost meanw
   monitor.stop();
 });
 
-test("VersionMonitor asks again where a downgrade was ended while it asked", async () => {
+test("VersionMonitor polls again if a downgrade was canceled during the poll", async () => {
   const { time, requests, proposed, monitor, state } = monitored({
     current: "3.6.0",
     target: "3.6.0",
@@ -172,7 +172,7 @@ test("VersionMonitor asks again where a downgrade was ended while it asked", asy
   requests.answers.set("http://2", {
     versions: () => {
       const response = server(release);
-      // The last member is brought back to 3.6, then the rest of the downgrade is given up.
+      // The last member is downgraded to 3.6, then the downgrade is canceled.
       release = "3.6.4";
       state.target = null;
       return response;
@@ -186,7 +186,7 @@ test("VersionMonitor asks again where a downgrade was ended while it asked", asy
   assert.equal(time.waitingCount, 0);
 });
 
-test("VersionMonitor decides nothing while a decision of its own is in the log", async () => {
+test("VersionMonitor makes no new decision while its last one is still unapplied in the log", async () => {
   const { time, requests, proposed, dues, writes, monitor } = monitored({
     current: null,
     target: null,
@@ -200,11 +200,11 @@ test("VersionMonitor decides nothing while a decision of its own is in the log",
   assert.deepEqual([proposed, dues[0]!()], [["3.7.0"], true]);
   writes[0]!();
   assert.equal(dues[0]!(), false);
-  // Silent now, it would lower the version that the log is about to set.
+  // Member 2 stops responding. A new decision would lower the version that the log is about to set.
   requests.answers.delete("http://2");
   await time.advanceSettled(8000);
   assert.deepEqual(proposed, ["3.7.0"]);
-  // Another term of this leader: the entry was applied before this, or is lost.
+  // In a new term of this leader, the entry has either been applied or lost.
   monitor.leading();
   await settled();
   assert.deepEqual(proposed, ["3.7.0", "3.0.0"]);
@@ -212,7 +212,7 @@ test("VersionMonitor decides nothing while a decision of its own is in the log",
   assert.equal(time.waitingCount, 0);
 });
 
-test("VersionMonitor takes a decision back that is overtaken before it is written", async () => {
+test("VersionMonitor withdraws a decision that is superseded before it is written", async () => {
   const { time, proposed, dues, monitor, state } = monitored({
     current: null,
     target: null,
@@ -223,7 +223,7 @@ test("VersionMonitor takes a decision back that is overtaken before it is writte
   monitor.leading();
   await settled();
   assert.deepEqual([proposed, dues[0]!()], [["3.7.0"], true]);
-  // Leading again, before the first decision was written.
+  // The member becomes leader again before the first decision is written.
   monitor.leading();
   await settled();
   assert.deepEqual([dues.length, dues[0]!(), dues[1]!()], [2, false, true]);
@@ -237,7 +237,7 @@ test("VersionMonitor takes a decision back that is overtaken before it is writte
   assert.equal(time.waitingCount, 0);
 });
 
-test("VersionMonitor makes one poll at a time, and decides anew after a change of leadership", async () => {
+test("VersionMonitor runs one poll at a time, and polls again after a leadership change", async () => {
   const { time, requests, proposed, monitor } = monitored({
     current: null,
     target: null,
@@ -263,7 +263,7 @@ test("VersionMonitor makes one poll at a time, and decides anew after a change o
   assert.equal(time.waitingCount, 0);
 });
 
-test("VersionMonitor ends a downgrade when all members run its target", async () => {
+test("VersionMonitor finishes a downgrade when all members run the target version", async () => {
   const { time, requests, proposed, monitor, state } = monitored({
     current: "3.7.0",
     target: "3.7.0",
@@ -283,7 +283,7 @@ test("VersionMonitor ends a downgrade when all members run its target", async ()
   monitor.stop();
 });
 
-test("VersionMonitor reports a bug and goes on", async () => {
+test("VersionMonitor reports an unexpected error and keeps running", async () => {
   const { time, requests, failures, proposed, monitor } = monitored({
     current: null,
     target: null,

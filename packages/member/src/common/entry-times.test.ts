@@ -3,13 +3,13 @@ import { test } from "node:test";
 import { EntryTimes } from "./entry-times.ts";
 import { MAX_TIMED_APPENDS } from "./limits.ts";
 
-test("an entry has the times of the write that took it last, until it is applied", () => {
+test("an entry keeps the timestamps of its latest append until it is applied", () => {
   const times = new EntryTimes();
   times.appended(5, 7, 10);
   const synced = times.syncing();
   times.appended(8, 8, 11);
   synced(12);
-  times.appended(7, 7, 13); // another leader's
+  times.appended(7, 7, 13); // from another leader
   times.applying(6, 20);
   assert.deepEqual(times.current(), { appendedMs: 10, syncedMs: 12, applyingMs: 20 });
   times.applying(7, 21);
@@ -20,7 +20,7 @@ test("an entry has the times of the write that took it last, until it is applied
   assert.equal(times.current(), null);
 });
 
-test("writes that are never committed do not pile up", () => {
+test("appends that are never committed do not accumulate", () => {
   const times = new EntryTimes();
   for (let index = 1; index <= 3 * MAX_TIMED_APPENDS; index++) times.appended(index, index, index);
   times.applying(1, 0);

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Failure } from "./failure.ts";
 
-test("Failure tells its listener the first error, once, also one from before it listened", () => {
+test("Failure reports only the first error, even if it preceded listen()", () => {
   for (const isTokenPending of [false, true]) {
     const failure = new Failure();
     const received: unknown[] = [];
@@ -15,7 +15,7 @@ test("Failure tells its listener the first error, once, also one from before it 
   }
 });
 
-test("Failure.guard() reports what is thrown, and runs nothing afterwards", () => {
+test("Failure.guard() reports a thrown error and runs nothing afterwards", () => {
   const failure = new Failure();
   const received: unknown[] = [];
   failure.listen((error) => received.push(error));

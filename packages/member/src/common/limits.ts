@@ -4,7 +4,7 @@ import { assert, BUDGET_MS } from "@kvorum/base";
 import { DEFAULT_TRANSPORT_LIMITS } from "@kvorum/peer";
 import { DEFAULT_MAX_MESSAGE_BYTES } from "@kvorum/raft";
 
-// Requests on their way into the log ----------------------------------------------------------
+// Proposals -----------------------------------------------------------------------------------
 
 /**
  * Base request timeout in milliseconds; two election timeouts are added to it. A request that times
@@ -52,7 +52,7 @@ export const MAX_WAITING_CHANGES = 1000;
 /** Limit on log appends whose timings are kept for tracing. Beyond it, the oldest are dropped. */
 export const MAX_TIMED_APPENDS = 4096;
 
-// Entries on their way to others and into the store --------------------------------------------
+// Replication and apply ------------------------------------------------------------------------
 
 /**
  * Limit on entry bytes per apply batch. Large, because a single-member cluster applies without
@@ -101,7 +101,7 @@ export function flowLimits(given: Partial<FlowLimits> = {}): FlowLimits {
   };
 }
 
-// Turns of the event loop ----------------------------------------------------------------------
+// Work per event-loop iteration ----------------------------------------------------------------
 
 /**
  * Revisions that a compaction visits per event-loop iteration, which takes one or two milliseconds.

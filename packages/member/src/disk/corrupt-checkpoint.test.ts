@@ -37,7 +37,7 @@ async function restart(directory: string): Promise<{ usedCheckpoint: boolean; er
 
 for (const [part, marker] of [
   ["header", "KVIX"],
-  // Only the checkpoint has a key that is not followed by the next field of a record.
+  // This marker matches only the checkpoint: in a record, the key is followed by the next field.
   ["page", "key/000000\0"],
 ] as const) {
   test(`a corrupt ${part} of the index checkpoint is ignored and replaced`, async (t) => {

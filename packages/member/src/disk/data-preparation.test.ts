@@ -56,7 +56,7 @@ function member(id: bigint, name = ""): Member {
   return { id, name, peerUrls: [`http://127.0.0.1:${id}0`], clientUrls, isLearner: false };
 }
 
-/** An entry of a Go member's log; indices are given when it is written. */
+/** An entry in a Go member's WAL. Its index and term are assigned when it is written. */
 type Content = Omit<raftpb.Entry, "Index" | "Term">;
 
 function adds(added: Member): Content {
@@ -80,7 +80,7 @@ function removes(nodeId: bigint): Content {
   return { Type: raftpb.EntryType.EntryConfChange, Data };
 }
 
-/** A v2 PUT as 3.4 writes it: fields 1 to 4 are what readers need. */
+/** Encodes a v2 PUT as etcd 3.4 does, with only fields 1 to 4, which are all that readers need. */
 function v2Put(path: string, value: string): Content {
   const text = (field: number, content: string): number[] => {
     const bytes = utf8ToBytes(content);
@@ -94,7 +94,9 @@ const empty: Content = { Type: raftpb.EntryType.EntryNormal, Data: null };
 
 interface GoData {
   readonly entries?: readonly Content[];
-  /** Of the database; undefined leaves it out, as in one that never held a key. */
+  /**
+   * The database's consistent index. Undefined omits it, as in a database that never held a key.
+   */
   readonly consistentIndex?: number;
   readonly snapshotIndex?: number;
   readonly tree?: Uint8Array;
@@ -120,7 +122,7 @@ async function writeDatabase(
   view.close();
 }
 
-/** The directory of a stopped member 1 of a Go cluster of 3.4. */
+/** Creates the data directory of member 1, stopped, in a Go etcd 3.4 cluster. */
 async function goDirectory(data: GoData): Promise<{ dataDir: string; walDir: null }> {
   const dataDir = fs.mkdtempSync(join(tmpdir(), "kvorum-preparation-"));
   directories.push(dataDir);
@@ -196,7 +198,7 @@ function listing(dataDir: string): string[] {
 
 const FIRST_MEMBERS = [adds(member(1n)), adds(member(2n))];
 
-test("prepareData() takes membership and configuration as of the database's applied index", async () => {
+test("prepareData() imports membership and configuration as of the database's applied index", async () => {
   const places = await goDirectory({
     entries: [
       ...FIRST_MEMBERS,
@@ -206,13 +208,13 @@ test("prepareData() takes membership and configuration as of the database's appl
       adds(member(3n)),
       removes(2n),
       empty,
-      // Behind the applied index: the store applies these itself.
+      // These entries are after the applied index, so the store applies them itself.
       adds(member(4n)),
       removes(3n),
       v2Put("/0/version", "3.5.0"),
     ],
     consistentIndex: 8,
-    // A shadow that ran ahead and is stale besides.
+    // The database's copy of the membership is partly ahead of the applied index and partly stale.
     fill: (backend) => {
       for (const shadow of [member(1n), member(4n), member(7n)]) {
         backend.put("members", utf8ToBytes(`${shadow.id}`), encodeMember(shadow));
@@ -244,7 +246,7 @@ test("prepareData() takes membership and configuration as of the database's appl
   });
 });
 
-test("prepareData() starts from the newest snapshot file that the log records", async () => {
+test("prepareData() starts from the newest snapshot file recorded in the WAL", async () => {
   const places = await goDirectory({
     entries: [empty, empty, empty, empty, removes(2n), adds(member(3n))],
     snapshotIndex: 4,
@@ -262,7 +264,7 @@ test("prepareData() starts from the newest snapshot file that the log records", 
   });
 });
 
-test("prepareData() leaves all to the log where the database never held an index", async () => {
+test("prepareData() leaves everything to WAL replay if the database has no consistent index", async () => {
   const places = await goDirectory({
     entries: [...FIRST_MEMBERS, empty],
     fill: (backend) => backend.put("members", utf8ToBytes("1"), encodeMember(member(1n))),
@@ -275,7 +277,7 @@ test("prepareData() leaves all to the log where the database never held an index
   });
 });
 
-test("prepareData() believes the records of a database from 3.6 on whose snapshot has no file", async () => {
+test("prepareData() trusts the records of a 3.6+ database whose snapshot has no file", async () => {
   const places = await goDirectory({
     entries: [empty, empty, empty],
     snapshotIndex: 2,
@@ -287,7 +289,7 @@ test("prepareData() believes the records of a database from 3.6 on whose snapsho
       backend.put("members", utf8ToBytes("2"), encodeMember(learner));
     },
   });
-  // The record of such a release carries the configuration.
+  // From 3.6 on, the WAL's snapshot record includes the configuration.
   const walDirectory = join(places.dataDir, "member", "wal");
   const marker = { index: 2, term: TERM };
   const { wal } = Wal.open({ directory: walDirectory, fileSystem, snapshot: marker });
@@ -307,7 +309,7 @@ test("prepareData() believes the records of a database from 3.6 on whose snapsho
   });
 });
 
-test("prepareData() ends a take-over that a crash interrupted before the rename", async () => {
+test("prepareData() completes a take-over that crashed before the rename", async () => {
   const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
   await prepareData(settings, places, environment);
   const snap = join(places.dataDir, "member", "snap");
@@ -317,12 +319,12 @@ test("prepareData() ends a take-over that a crash interrupted before the rename"
     installed: null,
   });
   assert.ok(fs.existsSync(join(snap, "db.imported")));
-  // A database that a Go member has changed since is another one.
+  // A database that a Go member has modified since the import is treated as a different database.
   await writeDatabase(join(snap, "db"), 3);
   await assert.rejects(prepareData(settings, places, environment), { code: "unusable" });
 });
 
-test("prepareData() takes the received database where a crash came before Go's exchange", async () => {
+test("prepareData() uses the received database if Go etcd crashed before swapping it in", async () => {
   const places = await goDirectory({
     entries: [empty, empty, empty, empty, empty],
     snapshotIndex: 4,
@@ -347,7 +349,7 @@ test("prepareData() takes the received database where a crash came before Go's e
   ]);
 });
 
-test("prepareData() takes the keys of the v2 API from the snapshot and the log behind it", async () => {
+test("prepareData() imports v2 keys from the snapshot and the WAL entries after it", async () => {
   const tree = bytesToUtf8(twoMembers)
     .replace(
       /("Path":"\/1",[^}]*?"Children":)\{\}/,
@@ -364,7 +366,7 @@ test("prepareData() takes the keys of the v2 API from the snapshot and the log b
   await prepareData(settings, places, environment);
   await withStore(places.dataDir, (backend) => {
     const { index, nodes, events } = readKeyspaceImage(backend);
-    // The removal of a member takes two.
+    // Removing a member advances the v2 index by two.
     assert.equal(index, 12);
     assert.deepEqual(
       nodes.map(({ path, value, createdIndex }) => [path, value, createdIndex]),
@@ -446,7 +448,7 @@ const rejections: readonly Refusal[] = [
 ];
 
 for (const { what, data, expected } of rejections) {
-  test(`prepareData() refuses ${what}, and changes nothing`, async () => {
+  test(`prepareData() rejects ${what}, and changes nothing`, async () => {
     const places = await goDirectory(data);
     const before = listing(places.dataDir);
     await assert.rejects(prepareData(settings, places, environment), expected);
@@ -454,7 +456,7 @@ for (const { what, data, expected } of rejections) {
   });
 }
 
-test("prepareData() leaves out attributes that are no JSON", async () => {
+test("prepareData() skips attributes that are not valid JSON", async () => {
   const places = await goDirectory({
     entries: [...FIRST_MEMBERS, v2Put("/0/members/1/attributes", "{oops")],
     consistentIndex: 3,
@@ -463,7 +465,7 @@ test("prepareData() leaves out attributes that are no JSON", async () => {
   assert.deepEqual(takenOver, { appliedIndex: 3 });
 });
 
-test("prepareData() refuses unknown buckets, and changes nothing", async () => {
+test("prepareData() rejects unknown buckets, and changes nothing", async () => {
   const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
   const path = join(places.dataDir, "member", "snap", "db");
   fs.rmSync(path);
@@ -482,7 +484,7 @@ test("prepareData() refuses unknown buckets, and changes nothing", async () => {
   assert.deepEqual(listing(places.dataDir), before);
 });
 
-test("prepareData() refuses a database without its log, and one whose member runs", async () => {
+test("prepareData() rejects a database whose WAL is missing or whose member is running", async () => {
   const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
   const walDirectory = join(places.dataDir, "member", "wal");
   const marker = { index: 0, term: 0 };
@@ -497,7 +499,7 @@ test("prepareData() refuses a database without its log, and one whose member run
   });
 });
 
-test("prepareData() refuses a database with one log beside it and another in --wal-dir", async () => {
+test("prepareData() rejects a database with one WAL in the default location and another in --wal-dir", async () => {
   const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
   const beside = join(places.dataDir, "member", "wal");
   const walDir = `${beside}-old`;
@@ -511,7 +513,7 @@ test("prepareData() refuses a database with one log beside it and another in --w
   await prepareData(settings, { ...places, walDir: beside }, environment);
 });
 
-test("prepareData() goes on with --wal-dir where an old copy of the log is left, or a link to it", async () => {
+test("prepareData() uses --wal-dir if the default location holds an old copy of the WAL or a symlink to it", async () => {
   for (const leftover of ["old copy", "link"]) {
     const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
     const beside = join(places.dataDir, "member", "wal");
@@ -527,7 +529,7 @@ test("prepareData() goes on with --wal-dir where an old copy of the log is left,
   }
 });
 
-test("prepareData() refuses a store without its log, and writes none", async () => {
+test("prepareData() rejects a store without its WAL, and does not create one", async () => {
   const places = await goDirectory({ entries: FIRST_MEMBERS, consistentIndex: 2 });
   await prepareData(settings, places, environment);
   const walDirectory = join(places.dataDir, "member", "wal");
@@ -540,7 +542,7 @@ test("prepareData() refuses a store without its log, and writes none", async () 
   await prepareData({ ...settings, forceNewCluster: true }, places, environment);
 });
 
-/** Keeps what it opened, as a disk would. */
+/** Returns an in-memory engine whose data persists across opens, like a disk. */
 function memoryEngine(): BackendEngine {
   let present = new MemoryBackend();
   return {
@@ -551,7 +553,7 @@ function memoryEngine(): BackendEngine {
 }
 
 for (const kind of ["lmdb", "memory"] as const) {
-  test(`prepareData() installs a received database behind its record (${kind})`, async () => {
+  test(`prepareData() installs a received database that is recorded in the WAL (${kind})`, async () => {
     const places = await goDirectory({
       entries: [empty, empty, empty, empty, empty],
       snapshotIndex: 4,
@@ -566,7 +568,7 @@ for (const kind of ["lmdb", "memory"] as const) {
     backend.setApplied({ index: 2, term: TERM, confState: null });
     backend.put("lease", utf8ToBytes("old"), utf8ToBytes("lease"));
     await backend.close();
-    // One that was never recorded, and the one that was.
+    // Write two received databases. Only the second is recorded in the WAL.
     await writeDatabase(join(snap, "0000000000000007.snap.db"), 7);
     const received = join(snap, "0000000000000004.snap.db");
     await writeDatabase(received, 5);
@@ -597,7 +599,10 @@ for (const kind of ["lmdb", "memory"] as const) {
   });
 }
 
-/** The machine dies at the given change of the disk: neither that one nor a later one happens. */
+/**
+ * Returns a file system that simulates a host crash at mutation number `change`: that mutation and
+ * all later ones fail.
+ */
 function failingAt(change: number): { fileSystem: FileSystem; count: () => number } {
   let changes = 0;
   const step = (): void => {
@@ -616,7 +621,7 @@ function failingAt(change: number): { fileSystem: FileSystem; count: () => numbe
   return { fileSystem: dying, count: () => changes };
 }
 
-test("prepareData() can be cut off at any change of the disk, and begins or ends anew", async () => {
+test("prepareData() restarts or completes after a crash at any disk mutation", async () => {
   const data = { entries: [...FIRST_MEMBERS, empty, adds(member(3n))], consistentIndex: 3 };
   const template = (await goDirectory(data)).dataDir;
   const original = fs.readFileSync(join(template, "member", "snap", "db"));
@@ -652,7 +657,7 @@ test("prepareData() can be cut off at any change of the disk, and begins or ends
       assert.deepEqual(appliedOf(backend), { index: 3, term: TERM });
       assert.ok(backend.getRevision(2, 0));
     });
-    // The member removes what begins with tmp when it opens the directory.
+    // The member removes files that start with `tmp` when it opens the directory.
     const names = fs.readdirSync(snap).filter((name) => !name.startsWith("tmp"));
     assert.deepEqual(names.sort(), ["db.README", "db.imported", "kvorum.mdb", "kvorum.mdb-lock"]);
   }

@@ -4,7 +4,7 @@ import { StorageError } from "@kvorum/storage";
 import { SNAP_DIRECTORY, snapshotSite, soonTimers } from "../snapshots/testing/snapshot-fixture.ts";
 import { exportDatabase, isExportFile } from "./database-export.ts";
 
-test("exportDatabase() leaves room for the member's own writes, or begins nothing", async () => {
+test("exportDatabase() does not start unless enough disk space remains for the member's writes", async () => {
   const { disk, fileSystem, put } = snapshotSite();
   put(1, "key", "value");
   fileSystem.freeBytes = () => 10 << 20;
@@ -22,7 +22,7 @@ test("exportDatabase() leaves room for the member's own writes, or begins nothin
   database.close();
 });
 
-test("exportDatabase() counts on no room that another export will take", async () => {
+test("exportDatabase() accounts for the space that a concurrent export will use", async () => {
   const { disk, fileSystem, put } = snapshotSite();
   put(1, "key", "value");
   const { backend } = disk;

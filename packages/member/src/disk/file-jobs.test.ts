@@ -6,7 +6,7 @@ import { FileJobs } from "./file-jobs.ts";
 const isStopped = (error: unknown): boolean =>
   error instanceof RequestError && error.code === "Stopped";
 
-test("ended() waits for work that has heard of the end, and nothing begins after it", async () => {
+test("ended() waits for aborted jobs to finish, and no job starts after stop()", async () => {
   const jobs = new FileJobs();
   const log: string[] = [];
   let goOn = (): void => {};

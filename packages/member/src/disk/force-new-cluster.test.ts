@@ -37,7 +37,7 @@ function changesOf(entries: readonly raftpb.Entry[]): string[] {
   });
 }
 
-test("forceNewCluster() leaves a member alone that is alone already", () => {
+test("forceNewCluster() changes nothing in a single-member cluster", () => {
   const forced = forceNewCluster(input({}));
   assert.deepEqual(forced.appended, []);
   assert.deepEqual(forced.removedIds, []);
@@ -45,7 +45,7 @@ test("forceNewCluster() leaves a member alone that is alone already", () => {
   assert.deepEqual(forced.hardState, { term: 4, vote: 9n, commit: 12 });
 });
 
-test("forceNewCluster() removes all others, voters and learners, in ascending order", () => {
+test("forceNewCluster() removes all other voters and learners, in ascending ID order", () => {
   const forced = forceNewCluster(input({ confState: { voters: [9n, OWN, 2n], learners: [7n] } }));
   assert.deepEqual(changesOf(forced.appended), ["13@4 remove 2", "14@4 remove 7", "15@4 remove 9"]);
   assert.deepEqual(forced.removedIds, [2n, 7n, 9n]);
@@ -56,7 +56,7 @@ test("forceNewCluster() removes all others, voters and learners, in ascending or
   );
 });
 
-test("forceNewCluster() follows the configuration changes that are committed, and no others", () => {
+test("forceNewCluster() applies only committed configuration changes", () => {
   const forced = forceNewCluster(
     input({
       confState: { voters: [OWN, 2n], learners: [] },
@@ -74,7 +74,7 @@ test("forceNewCluster() follows the configuration changes that are committed, an
   assert.equal(forced.droppedCount, 1);
 });
 
-test("forceNewCluster() keeps what the store has applied beyond the recorded commit index", () => {
+test("forceNewCluster() keeps entries that the store applied beyond the recorded commit index", () => {
   const entries = [normal(11), normal(12), normal(13), normal(14)];
   const hardState = { term: 4, vote: 0n, commit: 11 };
   const forced = forceNewCluster(input({ hardState, entries, consistentIndex: 13 }));
@@ -83,7 +83,7 @@ test("forceNewCluster() keeps what the store has applied beyond the recorded com
   assert.equal(forced.droppedCount, 1);
 });
 
-test("forceNewCluster() drops uncommitted entries, and what is appended takes their place", () => {
+test("forceNewCluster() replaces uncommitted entries with the entries that it appends", () => {
   const entries = [normal(11), normal(12), normal(13), normal(14)];
   const forced = forceNewCluster(
     input({ entries, confState: { voters: [OWN, 2n], learners: [] } }),
@@ -92,14 +92,14 @@ test("forceNewCluster() drops uncommitted entries, and what is appended takes th
   assert.equal(forced.droppedCount, 2);
 });
 
-test("forceNewCluster() adds a member that its configuration does not know, first", () => {
+test("forceNewCluster() first adds the local member if it is not in the configuration", () => {
   const forced = forceNewCluster(input({ confState: { voters: [2n], learners: [] } }));
   assert.deepEqual(changesOf(forced.appended), ["13@4 add 5", "14@4 remove 2"]);
   const { context } = raftpb.decodeConfChange(forced.appended[0]!.Data!);
   assert.equal(Buffer.from(context!).toString(), '{"id":5,"peerURLs":["http://localhost:2380"]}');
 });
 
-test("forceNewCluster() promotes a learner, which alone could not lead", () => {
+test("forceNewCluster() promotes the local member if it is a learner, so that it can lead", () => {
   const confState = { voters: [2n], learners: [OWN] };
   const forced = forceNewCluster(input({ confState }));
   assert.deepEqual(changesOf(forced.appended), ["13@4 add 5", "14@4 remove 2"]);
@@ -107,7 +107,7 @@ test("forceNewCluster() promotes a learner, which alone could not lead", () => {
   assert.equal(decodeConfChangeContext(context!).isPromote, true);
 });
 
-test("forceNewCluster() starts from no members where the log has no snapshot", () => {
+test("forceNewCluster() starts from an empty membership if the log has no snapshot", () => {
   const forced = forceNewCluster(
     input({
       confState: null,

@@ -48,13 +48,13 @@ function site(options: { voters: bigint[]; lastIndex: number; isForced?: boolean
   return { opened, run, written };
 }
 
-test("a log that reaches the store's index stays as it is", () => {
+test("a log that reaches the store's index is left unchanged", () => {
   const { opened, run, written } = site({ voters: [1n, 2n], lastIndex: 12 });
   assert.equal(run(), opened);
   assert.deepEqual(written, []);
 });
 
-test("a lone voter goes on behind a snapshot of the store, durably", () => {
+test("a sole voter durably records a snapshot of the store and continues from it", () => {
   const { run, written } = site({ voters: [1n], lastIndex: 11 });
   const { snapshot, entries, hardState } = run();
   assert.deepEqual(snapshot, { index: 12, term: 3 });
@@ -63,7 +63,7 @@ test("a lone voter goes on behind a snapshot of the store, durably", () => {
   assert.deepEqual(written, ["file 12", "record 12 3, state 3 12", "sync"]);
 });
 
-test("a member with other voters is refused with the way out, unless the operator forces it", () => {
+test("a member with other voters fails with recovery instructions, unless forced", () => {
   const { run } = site({ voters: [1n, 2n], lastIndex: 11 });
   assert.throws(run, (error) => {
     assert.ok(error instanceof CorruptionError);
@@ -73,7 +73,7 @@ test("a member with other voters is refused with the way out, unless the operato
   assert.equal(site({ voters: [1n, 2n], lastIndex: 11, isForced: true }).run().snapshot.index, 12);
 });
 
-test("an empty log is refused as another one, and bootstraps nothing where the operator forces it", () => {
+test("an empty log is rejected as the wrong log, and does not bootstrap a cluster if forced", () => {
   const { run, written } = site({ voters: [1n], lastIndex: 0 });
   assert.throws(run, /index 12, but its log is empty.*--wal-dir.*--force-new-cluster/);
   assert.deepEqual(written, []);

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { DiskLag } from "./disk-lag.ts";
 
-test("a disk is behind for too long only while it does not store what was committed", () => {
+test("DiskLag reports excessive lag only while committed entries are not being persisted", () => {
   const lag = new DiskLag(3);
   const ask = (stored: number, committed: number): boolean => lag.isTooLong({ stored, committed });
   assert.deepEqual([ask(5, 5), ask(5, 5), ask(5, 5), ask(5, 5)], [false, false, false, false]);
-  // Always behind, but it gets on.
+  // The disk is always behind, but makes progress.
   for (let index = 5; index < 20; index++) assert.equal(ask(index, index + 2), false);
   assert.equal(ask(30, 30), false);
   assert.deepEqual([ask(30, 40), ask(31, 50), ask(31, 60)], [false, false, true]);

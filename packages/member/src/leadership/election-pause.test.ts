@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ElectionPause } from "./election-pause.ts";
 
-test("the clock of elections waits for a vote to be stored, and as long again", () => {
+test("the election timer pauses while a vote is persisted, then for the same time again", () => {
   const pause = new ElectionPause(3);
   const ask = (isVoting: boolean, hasLeader = false): boolean =>
     pause.takesTick({ isVoting, hasLeader });
@@ -12,13 +12,9 @@ test("the clock of elections waits for a vote to be stored, and as long again", 
 
   for (let i = 0; i < 10; i++) assert.equal(ask(true), true);
   const rest = [ask(false), ask(false), ask(false), ask(false)];
-  assert.deepEqual(
-    rest,
-    [true, true, true, false],
-    "a disk that hung once is not waited for again",
-  );
+  assert.deepEqual(rest, [true, true, true, false], "the extra pause after a disk stall is capped");
 
   assert.equal(ask(true), true);
-  assert.equal(ask(false, true), false, "it is decided");
+  assert.equal(ask(false, true), false, "the pause ends once there is a leader");
   assert.equal(ask(false), false);
 });

@@ -12,7 +12,7 @@ const ELECTION_MS = 1000;
 interface Site {
   voters: bigint[];
   leaderId: bigint;
-  /** Since when each other member is connected. */
+  /** The time at which each peer connected, by member ID. */
   connected: Map<bigint, number>;
 }
 
@@ -24,7 +24,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
     ...state,
   };
   const time = new FakeTime();
-  /** What the clock is ahead of the timers. */
+  /** How far the clock is ahead of the timers, to simulate a process pause. */
   const standing = { ms: 0 };
   const calls = { ticks: 0, campaigns: 0 };
   const node = {
@@ -69,7 +69,7 @@ function leadership(state: Partial<Site> = {}, options: { advances?: boolean } =
   return { part, site, time, standing, calls, metrics, lines, lead };
 }
 
-test("a member that alone can vote campaigns at its start; any other waits", () => {
+test("a member campaigns at startup only if it is the sole voter", () => {
   for (const [voters, campaigns] of [
     [[1n], 1],
     [[2n], 0],
@@ -83,7 +83,7 @@ test("a member that alone can vote campaigns at its start; any other waits", () 
   }
 });
 
-test("each heartbeat interval is one tick of raft, and then of the member", () => {
+test("each heartbeat interval ticks raft once, then the member", () => {
   const { part, time, calls } = leadership();
   const ticked: number[] = [];
   part.start((nowMs) => ticked.push(nowMs));
@@ -94,20 +94,20 @@ test("each heartbeat interval is one tick of raft, and then of the member", () =
   assert.equal(calls.ticks, 3);
 });
 
-test("the first election is hastened once a quorum is connected, and only then", () => {
+test("the first election is fast-forwarded only once a quorum is connected", () => {
   const { part, site, time, calls } = leadership({}, { advances: true });
   part.start(() => {});
   time.advance(2 * HEARTBEAT_MS);
   assert.equal(calls.ticks, 2);
   site.connected.set(2n, 250);
   time.advance(HEARTBEAT_MS);
-  // Ten ticks are an election timeout: all but two of them at once, beside the tick itself.
+  // An election timeout is ten ticks. Eight are fast-forwarded, in addition to the regular tick.
   assert.equal(calls.ticks, 3 + 8);
   time.advance(HEARTBEAT_MS);
   assert.equal(calls.ticks, 3 + 8 + 1, "once");
 });
 
-test("no election is hastened where a leader is known, or long after the start", () => {
+test("no election is fast-forwarded if a leader is known, or long after startup", () => {
   const led = leadership({ leaderId: 2n, connected: new Map([[2n, 0]]) }, { advances: true });
   led.part.start(() => {});
   led.time.advance(HEARTBEAT_MS);
@@ -118,7 +118,7 @@ test("no election is hastened where a leader is known, or long after the start",
   last.time.advance(4999);
   last.site.connected.set(2n, 0);
   last.time.advance(1);
-  assert.equal(last.calls.ticks, 50 + 8, "five seconds are the end of it");
+  assert.equal(last.calls.ticks, 50 + 8, "fast-forwarding still applies at exactly five seconds");
 
   const late = leadership({}, { advances: true });
   late.part.start(() => {});
@@ -129,7 +129,7 @@ test("no election is hastened where a leader is known, or long after the start",
   assert.equal(late.calls.ticks, before + 1);
 });
 
-test("only a leader with followers complains of a heartbeat that came too late", () => {
+test("only a leader with followers reports a late heartbeat", () => {
   for (const [leaderId, voters, isTold] of [
     [1n, [1n, 2n], true],
     [2n, [1n, 2n], false],
@@ -140,7 +140,7 @@ test("only a leader with followers complains of a heartbeat that came too late",
     lead(leaderId);
     time.advance(HEARTBEAT_MS);
     assert.equal(metrics.heartbeatSendFailures.value, 0);
-    // The process stood still: a tick comes an interval late, and then a later one.
+    // Simulate process pauses: one tick is an interval late, and the next is later still.
     standing.ms = HEARTBEAT_MS;
     time.advance(HEARTBEAT_MS);
     assert.equal(metrics.heartbeatSendFailures.value, 0);
@@ -151,7 +151,7 @@ test("only a leader with followers complains of a heartbeat that came too late",
   }
 });
 
-test("timeoutError() says what a request waited for in vain", () => {
+test("timeoutError() reports why a request timed out", () => {
   const { part, site, time, lead, metrics } = leadership();
   const codeAt = (proposedMs: number): string => part.timeoutError(proposedMs).code;
   assert.equal(codeAt(0), "ContextDeadlineExceeded", "nobody leads");
@@ -167,14 +167,19 @@ test("timeoutError() says what a request waited for in vain", () => {
   lead(1n);
   assert.equal(part.isLeader, true);
   assert.equal(metrics.leaderChanges.value, 2);
-  // Proposed within two election timeouts before this member took over: the old leader had it.
+  // Proposed within two election timeouts before this member became leader, so it went to the old
+  // leader.
   assert.equal(codeAt(8001), "TimeoutDueToLeaderFail");
   assert.equal(codeAt(9999), "TimeoutDueToLeaderFail");
   assert.equal(codeAt(8000), "Timeout");
   assert.equal(codeAt(10_000), "Timeout");
   time.advance(5000);
   lead(1n);
-  assert.equal(codeAt(14_000), "Timeout", "it has led all the time");
+  assert.equal(codeAt(14_000), "Timeout", "the leader has not changed");
   site.connected.clear();
-  assert.equal(codeAt(10_000), "TimeoutDueToConnectionLost", "no quorum follows");
+  assert.equal(
+    codeAt(10_000),
+    "TimeoutDueToConnectionLost",
+    "the leader is not connected to a quorum",
+  );
 });

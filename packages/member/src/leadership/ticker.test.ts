@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Ticker } from "./ticker.ts";
 
-/** A ticker whose timer fires when the test says so. */
+/** Creates a ticker whose timer the test fires manually. */
 function ticker(intervalMs: number) {
   const time = { nowMs: 1000 };
   const armed: { delayMs: number; callback: () => void }[] = [];
@@ -26,7 +26,7 @@ function ticker(intervalMs: number) {
   return { subject, time, armed, ticks, fireAt };
 }
 
-test("Ticker keeps the rhythm when its timer is a little late", () => {
+test("Ticker does not drift when its timer is slightly late", () => {
   const { subject, armed, ticks, fireAt } = ticker(100);
   subject.start();
   assert.equal(armed[0]!.delayMs, 100);
@@ -40,7 +40,7 @@ test("Ticker keeps the rhythm when its timer is a little late", () => {
   ]);
 });
 
-test("Ticker makes up for a pause with one tick more, not with all that were missed", () => {
+test("Ticker compensates for a pause with one extra tick, not with every missed tick", () => {
   const { subject, time, armed, ticks, fireAt } = ticker(100);
   subject.start();
   time.nowMs = 1300;

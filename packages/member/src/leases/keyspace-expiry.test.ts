@@ -6,12 +6,15 @@ import { KeyspaceExpiry } from "./keyspace-expiry.ts";
 
 const INTERVAL_MS = 500;
 
-/** Nodes that end one by one; entries expire them when the test says so. */
+/**
+ * Sets up v2 nodes with consecutive expiry times. Proposed expiry entries take effect when the test
+ * calls `apply`.
+ */
 function start({ nodesCount, atOnce }: { nodesCount: number; atOnce: number }) {
   const time = new FakeTime();
   const first = BigInt(time.wallMs()) * 1_000_000n;
   const ends = Array.from({ length: nodesCount }, (_, i) => first + BigInt(i));
-  /** Of each write to the log: up to when its entries expire nodes. */
+  /** For each write to the log, the cutoff time of each expiry entry in it. */
   const writes: bigint[][] = [];
   const expiry = new KeyspaceExpiry({
     keyspace: {
@@ -42,12 +45,12 @@ function start({ nodesCount, atOnce }: { nodesCount: number; atOnce: number }) {
   return { time, ends, writes, apply };
 }
 
-test("ended nodes go by a few writes, each as soon as the one before it is applied", () => {
+test("expired nodes are removed in batches, each proposed as soon as the previous one is applied", () => {
   const { time, ends, writes, apply } = start({ nodesCount: 25, atOnce: 10 });
   time.advance(INTERVAL_MS);
   assert.equal(writes.length, 1);
   time.advance(50);
-  assert.equal(writes.length, 1, "the same is not proposed again while it is on its way");
+  assert.equal(writes.length, 1, "a batch is not proposed again while it is in flight");
   for (let i = 0; i < 2; i++) {
     apply();
     time.advance(5);
@@ -60,14 +63,14 @@ test("ended nodes go by a few writes, each as soon as the one before it is appli
   assert.equal(ends.length, 0);
 });
 
-test("what was lost on its way is proposed again", () => {
+test("a lost proposal is retried", () => {
   const { time, writes } = start({ nodesCount: 25, atOnce: 10 });
   time.advance(2 * INTERVAL_MS);
   assert.equal(writes.length, 2);
   assert.deepEqual(writes[1], writes[0]);
 });
 
-test("while less ends than one write takes, there is one in half a second", () => {
+test("if the expired nodes fit in one batch, there is one write per half second", () => {
   const { time, ends, writes, apply } = start({ nodesCount: 5, atOnce: 10 });
   time.advance(INTERVAL_MS);
   apply();

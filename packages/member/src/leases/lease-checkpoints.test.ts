@@ -11,7 +11,7 @@ import { LeaseCheckpoints } from "./lease-checkpoints.ts";
 const kvorum: PeerVersions = { server: "3.7.1", cluster: null, storage: null, isKvorum: true };
 const go: PeerVersions = { server: "3.4.23", cluster: null, storage: null };
 
-/** A leader with one other member, whose log applies at once, and a lease of 30 s. */
+/** Sets up a leader with one peer, a log that applies entries immediately, and a 30 s lease. */
 function start(options: { other: PeerVersions | null }) {
   const time = new FakeTime();
   const backend = new MemoryBackend();
@@ -65,7 +65,7 @@ function start(options: { other: PeerVersions | null }) {
     }),
     clock: time,
   });
-  /** As the member's timer does; the others' answers come between two calls. */
+  /** Calls `writeDue()` as the member's timer does. Peer responses arrive between the two calls. */
   const writeDue = async (): Promise<void> => {
     checkpoints.writeDue();
     await new Promise((resolve) => setImmediate(resolve));
@@ -74,7 +74,7 @@ function start(options: { other: PeerVersions | null }) {
   return { time, state, checkpoints, written, writeDue };
 }
 
-test("what remains of leases is written beside members of the same kind, up or down", async () => {
+test("remaining TTLs are checkpointed if the peer runs Kvorum or is down", async () => {
   for (const other of [kvorum, null]) {
     const { time, checkpoints, written, writeDue } = start({ other });
     time.advance(16_000);
@@ -86,7 +86,7 @@ test("what remains of leases is written beside members of the same kind, up or d
   }
 });
 
-test("nothing of that is written beside a Go member, which would never take it back", async () => {
+test("no checkpoint is written if a peer runs Go etcd, which would never clear it", async () => {
   const { time, checkpoints, written, writeDue } = start({ other: go });
   time.advance(16_000);
   await writeDue();
@@ -94,7 +94,7 @@ test("nothing of that is written beside a Go member, which would never take it b
   assert.deepEqual(written, []);
 });
 
-test("checkpoints are taken back when a Go member takes the place of another", async () => {
+test("checkpoints are cleared when a Go member replaces a peer", async () => {
   const { time, state, written, writeDue } = start({ other: kvorum });
   time.advance(16_000);
   await writeDue();

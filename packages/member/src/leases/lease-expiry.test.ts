@@ -4,9 +4,9 @@ import { FakeTime } from "@kvorum/base/testing";
 import type { Store } from "@kvorum/store";
 import { LeaseExpiry } from "./lease-expiry.ts";
 
-test("leases that ended together are revoked with one proposal, once a majority agrees", () => {
+test("leases that expire together are revoked in one proposal, once a quorum confirms leadership", () => {
   const time = new FakeTime();
-  // Granted anew under their old ids while a majority was asked.
+  // Leases that were granted again under their old IDs while leadership was being confirmed.
   const alive = new Set<bigint>([2n]);
   const proposals: { readonly count: number; readonly isUrgent: boolean | undefined }[] = [];
   const confirmations: (() => void)[] = [];

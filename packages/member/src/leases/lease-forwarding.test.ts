@@ -10,7 +10,7 @@ import { LeaseForwarding } from "./lease-forwarding.ts";
 const URL = "http://leader";
 const ID = 7n;
 const WANTED = () => true;
-/** Field `keys` of a LeaseTimeToLiveResponse. */
+/** The encoded `keys` field of a LeaseTimeToLiveResponse. */
 const KEYS = Uint8Array.of(0x2a, 2, 0x61, 0xff);
 
 function member(fields: { isFast?: boolean } = {}) {
@@ -68,7 +68,7 @@ function member(fields: { isFast?: boolean } = {}) {
   return { time, requests, state, leases };
 }
 
-/** The code of the rejection, or the value. */
+/** Tracks a promise's outcome: "waiting", its value, or the error code of its rejection. */
 function watched<T>(promise: Promise<T>): { outcome: T | ErrorCode | "waiting" } {
   const watch: { outcome: T | ErrorCode | "waiting" } = { outcome: "waiting" };
   promise.then(
@@ -90,7 +90,7 @@ const lease = new PeerLease({
   packedKeys: new Uint8Array(0),
 });
 
-test("renew() on a follower asks the leader, with all of the request timeout", async () => {
+test("renew() on a follower forwards to the leader with the full request timeout", async () => {
   const { requests, leases } = member();
   requests.answers.set(URL, { renewLease: () => 60 });
   assert.equal(await leases.renew(ID, WANTED), 60);
@@ -98,7 +98,7 @@ test("renew() on a follower asks the leader, with all of the request timeout", a
   assert.deepEqual(requests.timeoutsMs, [7000]);
 });
 
-test("renew() tries every 50 ms until a new leader answers", async () => {
+test("renew() retries every 50 ms until a new leader responds", async () => {
   const { requests, leases, state, time } = member();
   const renewed = watched(leases.renew(ID, WANTED));
   await time.advanceSettled(100);
@@ -124,7 +124,7 @@ test("renew() tries every 50 ms until a new leader answers", async () => {
   assert.equal(time.waitingCount, 0);
 });
 
-test("renew() asks the next leader when the last one never answers", async () => {
+test("renew() forwards to the new leader if the old one never responds", async () => {
   const { requests, leases, state, time } = member();
   requests.answers.set(URL, { renewLease: () => new Promise(() => {}) });
   requests.answers.set("http://other", { renewLease: () => 60 });
@@ -137,7 +137,7 @@ test("renew() asks the next leader when the last one never answers", async () =>
   assert.equal(renewed.outcome, 60);
 });
 
-test("renew() believes the leader that a lease is unknown", async () => {
+test("renew() passes on the leader's LeaseNotFound", async () => {
   const { requests, leases } = member();
   requests.answers.set(URL, {
     renewLease: () => {
@@ -149,7 +149,7 @@ test("renew() believes the leader that a lease is unknown", async () => {
   assert.equal(renewed.outcome, "LeaseNotFound");
 });
 
-test("a leader says that a lease is unknown only when a quorum has confirmed it", async () => {
+test("a leader returns LeaseNotFound only after a quorum has confirmed its leadership", async () => {
   const { leases, state } = member();
   state.isLeader = true;
   state.outcome = "unknown";
@@ -164,7 +164,7 @@ test("a leader says that a lease is unknown only when a quorum has confirmed it"
   assert.deepEqual(await codes(), ["NotPrimaryLessor", "NotPrimaryLessor"]);
   state.confirm = () => Promise.resolve(true);
   assert.deepEqual(await codes(), ["LeaseNotFound", "LeaseNotFound"]);
-  // The lease was granted, and the entry comes with the confirmation.
+  // The lease was granted, and its entry is applied during the confirmation.
   state.confirm = () => {
     state.outcome = 60;
     state.exists = true;
@@ -173,7 +173,7 @@ test("a leader says that a lease is unknown only when a quorum has confirmed it"
   assert.equal(await leases.renewHere(ID), 60);
 });
 
-test("renew() gives up after the request timeout, with or without a leader", async () => {
+test("renew() fails after the request timeout, with or without a leader", async () => {
   const silent = member();
   const first = watched(silent.leases.renew(ID, WANTED));
   await silent.time.advanceSettled(6999);
@@ -188,7 +188,7 @@ test("renew() gives up after the request timeout, with or without a leader", asy
   assert.deepEqual(leaderless.requests.asked, []);
 });
 
-test("renew() goes on here when this member becomes the leader meanwhile", async () => {
+test("renew() continues locally if this member becomes the leader", async () => {
   const { requests, leases, state, time } = member();
   requests.answers.set(URL, {
     renewLease: () => {
@@ -205,7 +205,7 @@ test("renew() goes on here when this member becomes the leader meanwhile", async
   assert.equal(renewed.outcome, 60);
 });
 
-test("renew() stops trying when nobody waits for it any more, or the member stops", async () => {
+test("renew() stops retrying when the caller cancels or the member stops", async () => {
   const gone = member();
   let isWanted = true;
   const first = watched(gone.leases.renew(ID, () => isWanted));
@@ -222,7 +222,7 @@ test("renew() stops trying when nobody waits for it any more, or the member stop
   assert.equal(stopping.time.waitingCount, 0);
 });
 
-test("renewHere() answers for the leader, and has a checkpoint forgotten", async () => {
+test("renewHere() renews on the leader and clears the lease's checkpoint", async () => {
   const { leases, state } = member();
   state.isLeader = true;
   assert.equal(await leases.renewHere(ID), 60);
@@ -239,7 +239,7 @@ test("renewHere() answers for the leader, and has a checkpoint forgotten", async
   await assert.rejects(leases.renewHere(ID), { code: "NotPrimaryLessor" });
 });
 
-test("renewHere() waits for the revoke of a lease that has ended", async () => {
+test("renewHere() waits for an expired lease to be revoked", async () => {
   const { leases, state } = member();
   state.isLeader = true;
   state.outcome = "expired";
@@ -259,7 +259,7 @@ test("renewHere() waits for the revoke of a lease that has ended", async () => {
   assert.equal(demoted.outcome, "NotPrimaryLessor");
 });
 
-test("renewHere() catches up with what is committed, for a second at most", async () => {
+test("renewHere() waits up to one second for committed entries to be applied", async () => {
   const { leases, state, time } = member();
   state.isLeader = true;
   state.applied = 9;
@@ -278,7 +278,7 @@ test("renewHere() catches up with what is committed, for a second at most", asyn
   assert.equal(time.waitingCount, 0);
 });
 
-test("renewHere() renews a known lease at once under FastLeaseKeepAlive", async () => {
+test("renewHere() renews a known lease immediately with FastLeaseKeepAlive", async () => {
   const { leases, state, time } = member({ isFast: true });
   state.isLeader = true;
   state.applied = 9;
@@ -292,7 +292,7 @@ test("renewHere() renews a known lease at once under FastLeaseKeepAlive", async 
   assert.equal(renewed.outcome, 60);
 });
 
-test("timeToLive() answers here or through the leader", async () => {
+test("timeToLive() is served locally or forwarded to the leader", async () => {
   const { leases, state, requests } = member();
   requests.answers.set(URL, { timeToLive: () => lease });
   assert.equal(await leases.timeToLive({ id: ID, keys: false }, WANTED), lease);
@@ -311,7 +311,7 @@ test("timeToLive() answers here or through the leader", async () => {
   });
 });
 
-test("timeToLive() of a leader that is demoted meanwhile says so, to clients and to members", async () => {
+test("timeToLive() reports a demotion during the call to both clients and peers", async () => {
   const { leases, state, time } = member();
   state.isLeader = true;
   state.applied = 9;
@@ -326,7 +326,7 @@ test("timeToLive() of a leader that is demoted meanwhile says so, to clients and
   assert.deepEqual([client.outcome, other.outcome], ["LeaderChanged", "NotPrimaryLessor"]);
 });
 
-test("a new leader's clients wait until its leases are started", async () => {
+test("requests to a new leader wait until its lessor is promoted", async () => {
   const { leases, state, time } = member();
   state.isLeader = true;
   state.isPrimary = false;
@@ -341,7 +341,7 @@ test("a new leader's clients wait until its leases are started", async () => {
   assert.deepEqual([found.outcome, renewed.outcome], [lease, 60]);
 });
 
-test("timeToLive() stops listing keys when nobody waits, or the member leads no more", async () => {
+test("timeToLive() stops listing keys when the caller cancels or the member loses leadership", async () => {
   const { leases, state } = member();
   state.isLeader = true;
   const question = { id: ID, keys: true };
@@ -354,8 +354,8 @@ test("timeToLive() stops listing keys when nobody waits, or the member leads no 
     leases.timeToLive(question, () => isWanted),
     { code: "Canceled" },
   );
-  assert.equal(state.listingSteps, 3, "after one step");
-  // A snapshot of another leader is about to replace the store.
+  assert.equal(state.listingSteps, 3, "the listing stops after one step");
+  // A snapshot from another leader is about to replace the store.
   state.between = () => {
     throw new RequestError("Stopped");
   };
@@ -363,7 +363,7 @@ test("timeToLive() stops listing keys when nobody waits, or the member leads no 
   await assert.rejects(leases.timeToLive(question, WANTED), { code: "LeaderChanged" });
 });
 
-test("timeToLive() asks again where another member's keys are unreadable", async () => {
+test("timeToLive() retries if the keys in a peer's response cannot be decoded", async () => {
   const { leases, requests, time } = member();
   const responses = [KEYS.subarray(0, 3), KEYS];
   requests.answers.set(URL, {

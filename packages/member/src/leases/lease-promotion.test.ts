@@ -29,14 +29,14 @@ function elected(leasesCount: number): {
   return { time, jobs, lessor, failures };
 }
 
-test("few leases are started at once", () => {
+test("a lessor with few leases is promoted synchronously", () => {
   const { time, lessor } = elected(500);
   assert.equal(lessor.isPrimary, true);
   assert.equal(lessor.nextExpiryMs, 61_000);
   assert.equal(time.waitingCount, 0);
 });
 
-test("many leases are started in several turns of the event loop", () => {
+test("a lessor with many leases is promoted over several event-loop iterations", () => {
   const { time, lessor, failures } = elected(20_000);
   assert.equal(lessor.isPrimary, false);
   time.advance(0);
@@ -45,7 +45,7 @@ test("many leases are started in several turns of the event loop", () => {
   assert.deepEqual(failures, []);
 });
 
-test("a demotion ends the job", () => {
+test("a demotion stops the promotion job", () => {
   const { time, lessor, failures } = elected(20_000);
   lessor.demote();
   time.advance(0);
@@ -54,7 +54,7 @@ test("a demotion ends the job", () => {
   assert.deepEqual(failures, []);
 });
 
-test("the end of all jobs is no failure, anything else is one", () => {
+test("a job aborted by shutdown is not a failure, but any other error is", () => {
   const { jobs, failures } = elected(20_000);
   jobs.abortAll(new RequestError("Stopped"));
   assert.equal(failures.length, 0);

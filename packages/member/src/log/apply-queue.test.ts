@@ -7,7 +7,10 @@ import type { ApplyOutcome, WatchHub } from "@kvorum/store";
 import { EMPTY_OUTCOME } from "../testing/loop-fixture.ts";
 import { ApplyQueue } from "./apply-queue.ts";
 
-/** Entries are applied at once, or in as many steps as `stepsOf` says, and carry their index as id. */
+/**
+ * Creates a queue whose entries take one step to apply, or as many as `stepsOf` specifies. Each
+ * entry's request ID is its index.
+ */
 function make(options: { stepsOf?: ReadonlyMap<number, number>; appliedIndex?: number } = {}) {
   const log: string[] = [];
   const time = new FakeTime();
@@ -73,7 +76,7 @@ function committed(...indexes: number[]): raftpb.Message {
 const range = (from: number, to: number): number[] =>
   Array.from({ length: to - from + 1 }, (_, i) => from + i);
 
-test("entries are applied in order, then their waiters are settled, then raft hears of them", () => {
+test("entries are applied in order, then their waiters are settled, then raft is notified", () => {
   const { queue, taken } = make();
   queue.add(committed(5, 6));
   assert.deepEqual(taken(), [
@@ -83,23 +86,23 @@ test("entries are applied in order, then their waiters are settled, then raft he
   assert.deepEqual([queue.appliedIndex, queue.settledIndex], [6, 6]);
 });
 
-test("a conf change goes to raft, and what it comes to into the store, before its waiter hears", () => {
+test("a conf change is applied to raft and its result is stored before its waiter is notified", () => {
   const { queue, taken } = make({ appliedIndex: 99 });
   queue.add(committed(100));
   assert.deepEqual(taken().slice(1, 4), ["voters 1", "applied 100", "settled 100"]);
   assert.equal(queue.changesCount, 1);
 });
 
-test("once clients are served, entries beyond one slice wait for turns of their own", () => {
+test("after startup, entries beyond one slice are applied in later event-loop iterations", () => {
   const { queue, time, taken } = make();
   queue.endFirstRun();
   queue.add(committed(...range(5, 14)));
   queue.add(committed(15));
   assert.ok(!queue.isEmpty);
   const { appliedIndex } = queue;
-  assert.ok(appliedIndex > 4 && appliedIndex < 14, "some, but not all");
+  assert.ok(appliedIndex > 4 && appliedIndex < 14, "some entries are applied, but not all");
   assert.equal(queue.settledIndex, 4, "raft still needs the entries");
-  assert.equal(taken().at(-1), "release", "watchers get what there is");
+  assert.equal(taken().at(-1), "release", "watchers receive the events so far");
   let emptied = 0;
   queue.whenEmpty(() => emptied++);
   assert.equal(emptied, 0);
@@ -110,7 +113,7 @@ test("once clients are served, entries beyond one slice wait for turns of their 
   assert.deepEqual([queue.settledIndex, queue.isEmpty, emptied], [15, true, 1]);
 });
 
-test("an entry that takes long goes on in the next turns, and none overtakes it", () => {
+test("a long entry resumes in later event-loop iterations, and no entry overtakes it", () => {
   const { queue, time, taken } = make({ stepsOf: new Map([[5, 3]]) });
   queue.endFirstRun();
   queue.add(committed(5, 6));
@@ -124,7 +127,7 @@ test("an entry that takes long goes on in the next turns, and none overtakes it"
   );
 });
 
-test("before anybody is served all entries are applied in one go", () => {
+test("during startup, all entries are applied without yielding", () => {
   const { queue, taken } = make({ stepsOf: new Map([[7, 5]]) });
   queue.add(committed(...range(5, 50)));
   assert.equal(queue.settledIndex, 50);

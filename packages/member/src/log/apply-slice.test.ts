@@ -2,7 +2,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ApplySlice } from "./apply-slice.ts";
 
-/** Applies entries that take a millisecond each, until the slice of 4 ms is over. */
+/**
+ * Applies entries that take 1 ms each until the 4 ms slice expires, and counts entries and clock
+ * reads.
+ */
 function countOfTurn(entryBytes: number, isEndless = false): { applied: number; looks: number } {
   let now = 0;
   let looks = 0;
@@ -17,14 +20,14 @@ function countOfTurn(entryBytes: number, isEndless = false): { applied: number; 
   return { applied, looks };
 }
 
-test("small entries share a look at the clock", () => {
+test("small entries share one clock read", () => {
   assert.deepEqual(countOfTurn(0), { applied: 8, looks: 1 });
 });
 
-test("each large entry is followed by a look", () => {
+test("the clock is read after each large entry", () => {
   assert.deepEqual(countOfTurn(100_000), { applied: 4, looks: 4 });
 });
 
-test("a turn without end applies all", () => {
+test("an unbounded slice applies every entry", () => {
   assert.equal(countOfTurn(100_000, true).applied, 100);
 });

@@ -5,7 +5,7 @@ import { Counter, Histogram, Labelled, Logger } from "@kvorum/telemetry";
 import type { MemberMetrics } from "../common/member-metrics.ts";
 import { ApplyTiming } from "./apply-timing.ts";
 
-test("finish() warns of a batch whose entries took longer than the flag allows", () => {
+test("finish() warns about a batch whose entries exceeded the slow-apply threshold", () => {
   const lines: string[] = [];
   const logger = Logger.create({
     level: "warn",

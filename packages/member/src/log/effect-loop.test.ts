@@ -34,7 +34,7 @@ function follower() {
   return fixture;
 }
 
-/** Member 1 leads and has applied entry 1. Only member 2 responds. */
+/** Member 1 is the leader and has applied entry 1. Only member 2 responds. */
 function leader() {
   const fixture = createLoopFixture();
   const { loop, node } = fixture;

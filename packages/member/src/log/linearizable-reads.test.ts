@@ -25,7 +25,7 @@ function reads() {
   return { part, loop, leadership, readers };
 }
 
-test("only the lone voter that leads and has applied all may answer at once", () => {
+test("only a sole voter that is leader and has applied everything can serve reads immediately", () => {
   for (const [name, change] of [
     ["leadership", { isLeader: false }],
     ["leadership", { isOnlyVoter: false }],
@@ -44,7 +44,7 @@ test("only the lone voter that leads and has applied all may answer at once", ()
   }
 });
 
-test("a lone voter answers from what is applied while more is, unless others may know of that", () => {
+test("a sole voter serves reads while entries are being applied, unless its term or membership changed", () => {
   for (const [change, canRead] of [
     [{}, true],
     [{ term: 4 }, false],
@@ -57,7 +57,7 @@ test("a lone voter answers from what is applied while more is, unless others may
   }
 });
 
-test("afterReadIndex() waits for a round of raft, or fails at once where there is none", () => {
+test("afterReadIndex() waits for a read index round, or fails immediately if the loop has stopped", () => {
   const { part, loop, readers } = reads();
   const errors: (string | null)[] = [];
   part.afterReadIndex((error) => errors.push(error?.code ?? null));
@@ -68,7 +68,7 @@ test("afterReadIndex() waits for a round of raft, or fails at once where there i
   assert.deepEqual(errors, [null, "Stopped"]);
 });
 
-test("whileLeading() calls back only where the member has led all the time", () => {
+test("whileLeading() calls back only if the member stayed leader throughout", () => {
   for (const [error, isLeader, term, isConfirmed] of [
     [null, true, 3, true],
     [new RequestError("LeaderChanged"), true, 3, false],

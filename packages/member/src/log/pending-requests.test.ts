@@ -11,7 +11,7 @@ function recorder(log: string[], name: string): Waiter {
   };
 }
 
-test("take() hands out a waiter once and only for this member's prefix", () => {
+test("take() returns a waiter once, and only for this member's ID prefix", () => {
   const log: string[] = [];
   const proposals = new PendingRequests(0x694d);
   proposals.add(5, recorder(log, "a"), 0);
@@ -20,7 +20,7 @@ test("take() hands out a waiter once and only for this member's prefix", () => {
   assert.equal(proposals.take((0x694dn << 48n) | 5n), null);
 });
 
-test("expire() fails what is older than the bound, in order, and leaves the rest", () => {
+test("expire() fails only the requests older than the cutoff, in order", () => {
   const log: string[] = [];
   const proposals = new PendingRequests(0);
   proposals.add(1, recorder(log, "a"), 10);
@@ -34,7 +34,7 @@ test("expire() fails what is older than the bound, in order, and leaves the rest
   assert.equal(proposals.count, 1);
 });
 
-test("failAll() settles every waiter that is left", () => {
+test("failAll() fails every remaining waiter", () => {
   const log: string[] = [];
   const proposals = new PendingRequests(0);
   proposals.add(1, recorder(log, "a"), 10);

@@ -70,18 +70,18 @@ const change = { ...raftpb.createConfChange(), nodeId: 9n };
 const wanted = (): boolean => true;
 const forwarded = { ...raftpb.createMessage(), type: raftpb.MessageType.MsgProp, from: 2n };
 
-test("everything that waits goes into raft together", () => {
+test("all queued proposals are submitted to raft together", () => {
   const { queue, taken, add } = make();
   add(1);
   add(2);
   queue.addChange(change, wanted);
-  assert.equal(queue.hold(forwarded), false, "raft takes it at once");
+  assert.equal(queue.hold(forwarded), false, "the forwarded proposal is not held");
   queue.propose();
   assert.deepEqual(taken, ["entries 1 2", "change 9"]);
   assert.ok(queue.isEmpty);
 });
 
-test("without a leader, and during a handover, proposals wait until their requests time out", () => {
+test("without a leader or during a leadership transfer, proposals wait until their requests time out", () => {
   for (const closed of [{ canReachLead: false }, { leadTransferee: 2n }]) {
     const { node, proposals, queue, taken, outcomes, add } = make();
     Object.assign(node, closed);
@@ -100,7 +100,7 @@ test("without a leader, and during a handover, proposals wait until their reques
   }
 });
 
-test("proposals wait while their leader cannot be reached or is silent", () => {
+test("proposals wait while the leader is unreachable or unresponsive", () => {
   const { node, queue, taken, add } = make();
   queue.contact.lost(2n);
   add(1);
@@ -110,7 +110,11 @@ test("proposals wait while their leader cannot be reached or is silent", () => {
   queue.propose();
   queue.contact.heard(2n);
   queue.propose();
-  assert.deepEqual(taken, ["entries 1"], "the leader was lost, and only another member heard");
+  assert.deepEqual(
+    taken,
+    ["entries 1"],
+    "contact with another member does not make the leader reachable",
+  );
   queue.contact.heard(3n);
   queue.propose();
   assert.deepEqual(taken, ["entries 1", "entries 2"]);
@@ -123,14 +127,14 @@ test("proposals wait while their leader cannot be reached or is silent", () => {
   assert.equal(taken.length, 2);
   node.lead = 5n;
   queue.propose();
-  assert.equal(taken[2], "entries 4", "the next leader is another one");
+  assert.equal(taken[2], "entries 4", "proposals resume under a new leader");
 });
 
-test("conf changes wait until the leader has applied the last one", () => {
+test("conf changes wait until the leader has applied the previous one", () => {
   const { node, queue, taken, add } = make();
   const entry = { ...raftpb.createEntry(), Type: raftpb.EntryType.EntryConfChange };
   node.hasPendingChange = true;
-  assert.equal(queue.hold(forwarded), false, "other proposals go on");
+  assert.equal(queue.hold(forwarded), false, "other proposals are not held");
   assert.equal(queue.hold({ ...forwarded, from: 4n, entries: [entry] }), true);
   queue.addChange(change, wanted);
   let isWanted = true;
@@ -139,7 +143,7 @@ test("conf changes wait until the leader has applied the last one", () => {
   assert.ok(queue.isReady);
   queue.propose();
   assert.deepEqual(taken, ["entries 1"]);
-  assert.equal(queue.isReady, false, "no turn of the loop would change anything");
+  assert.equal(queue.isReady, false, "another loop iteration would make no progress");
   isWanted = false;
   node.hasPendingChange = false;
   assert.ok(queue.isReady);
@@ -148,7 +152,7 @@ test("conf changes wait until the leader has applied the last one", () => {
   assert.ok(queue.isEmpty);
 });
 
-test("a follower's conf change is judged anew when it has waited for another one", () => {
+test("a follower's conf change is revalidated after waiting for another change", () => {
   const { node, queue, taken } = make();
   node.hasPendingChange = true;
   for (const nodeId of [6n, 7n]) {
@@ -161,7 +165,7 @@ test("a follower's conf change is judged anew when it has waited for another one
   assert.deepEqual(taken, ["forwarded by 7"]);
 });
 
-test("followers hear when there is no room for what has waited", () => {
+test("a follower is notified when raft has no capacity for its held proposal", () => {
   const { node, queue, taken } = make();
   node.leadTransferee = 2n;
   queue.hold(forwarded);
@@ -170,7 +174,7 @@ test("followers hear when there is no room for what has waited", () => {
   assert.deepEqual(taken, ["refused 2"]);
 });
 
-test("each forwarded proposal is given up when no leader follows in time", () => {
+test("each forwarded proposal is dropped if no leader is elected in time", () => {
   const { node, queue, taken, clock } = make();
   node.leadTransferee = 2n;
   queue.hold(forwarded);
@@ -186,7 +190,7 @@ test("each forwarded proposal is given up when no leader follows in time", () =>
   assert.deepEqual(taken, ["forwarded by 4"]);
 });
 
-test("what raft refuses fails at once, and forwarded proposals wait in bounded number", () => {
+test("proposals that raft rejects fail immediately, and held forwarded proposals are bounded", () => {
   const { node, queue, outcomes, add } = make();
   node.isRefusing = true;
   add(1);
@@ -207,7 +211,7 @@ test("what raft refuses fails at once, and forwarded proposals wait in bounded n
   assert.equal(held, 3);
 });
 
-test("what was given up on during a wait is not proposed when a leader is known", () => {
+test("proposals canceled while waiting are not submitted once there is a leader", () => {
   const { node, queue, taken, add } = make();
   node.canReachLead = false;
   let isWanted = true;

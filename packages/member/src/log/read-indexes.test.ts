@@ -21,7 +21,7 @@ function setUp(): {
   return { reads, node, asked, log, reader };
 }
 
-test("readers of one turn share a round and wait for its index to be applied", () => {
+test("readers in one event-loop iteration share a round and wait for its index to be applied", () => {
   const { reads, node, asked, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.add(reader("b"), 0);
@@ -35,7 +35,7 @@ test("readers of one turn share a round and wait for its index to be applied", (
   assert.equal(reads.waitingCount, 0);
 });
 
-test("a reader that comes during a round waits for the next one", () => {
+test("a reader that arrives during a round waits for the next one", () => {
   const { reads, node, asked, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.startRound(node, 0);
@@ -50,7 +50,7 @@ test("a reader that comes during a round waits for the next one", () => {
   assert.equal(asked.length, 2);
 });
 
-test("an unanswered round is asked again, and an answer to any of its contexts counts", () => {
+test("a round without a response is retried, and a response to any attempt is accepted", () => {
   const { reads, node, asked, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.startRound(node, 0);
@@ -72,7 +72,7 @@ test("an unknown context is ignored", () => {
   assert.deepEqual(log, []);
 });
 
-test("readers fail with LeaderChanged, Timeout or the error of the end, each once", () => {
+test("readers fail exactly once, with LeaderChanged, Timeout or the shutdown error", () => {
   const { reads, node, log, reader } = setUp();
   reads.add(reader("a"), 0);
   reads.startRound(node, 0);

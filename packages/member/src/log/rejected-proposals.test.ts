@@ -13,7 +13,7 @@ function proposal(...entries: Partial<raftpb.Entry>[]): raftpb.Message {
   return { ...raftpb.createMessage(), type: MessageType.MsgProp, from: 2n, entries: whole };
 }
 
-test("a refusal names the requests that a follower waits for, and nothing else", () => {
+test("a rejection lists only the request IDs that the follower is waiting for", () => {
   const ids = new RequestIds(0xabcdn, 1000);
   const [first, second] = [ids.nextLow(), ids.nextLow()];
   const put = (low: number): Partial<raftpb.Entry> => ({
@@ -39,10 +39,14 @@ test("a refusal names the requests that a follower waits for, and nothing else",
   assert.equal(refusalOf(proposal({ Type, Data: Uint8Array.of(8, 1) }), leader), null);
   const id = requestIdOf({ prefix: ids.prefix, low: first });
   const Data = encodeKeyspaceRequest(id, { method: "PUT", path: "/1/a" });
-  assert.deepEqual(refusedIds(refusalOf(proposal({ Data }), leader)!), [id], "the v2 API's");
+  assert.deepEqual(
+    refusedIds(refusalOf(proposal({ Data }), leader)!),
+    [id],
+    "v2 requests are listed too",
+  );
 });
 
-test("answers to appends are no refusals of requests", () => {
+test("append responses are not mistaken for proposal rejections", () => {
   const response = { ...raftpb.createMessage(), type: MessageType.MsgAppResp };
   for (const message of [
     response,

@@ -4,7 +4,7 @@ import { raftpb } from "@kvorum/proto";
 import { MemoryStorage, MessageType, type RaftEvent, RawNode } from "@kvorum/raft";
 import { StorageReports } from "./storage-reports.ts";
 
-/** A follower of member 2 that has its log in memory, and what it had to say about it. */
+/** Creates a follower of member 2 with an in-memory log, and records its raft events. */
 function startFollower(): { node: RawNode; storage: MemoryStorage; events: RaftEvent[] } {
   const storage = new MemoryStorage();
   const events: RaftEvent[] = [];
@@ -36,7 +36,7 @@ function append(at: { index: number; commit: number; isNew: boolean }): raftpb.M
   };
 }
 
-test("isNews() lets raft hear once of an entry that two appends rest on", () => {
+test("isNews() reports an entry to raft only once when two appends depend on it", () => {
   const { node, storage, events } = startFollower();
   const reports = new StorageReports();
   const waiting: raftpb.Message[] = [];
@@ -48,7 +48,7 @@ test("isNews() lets raft hear once of an entry that two appends rest on", () => 
   };
   node.step(append({ index: 1, commit: 0, isNew: true }));
   takeAppend();
-  // The entry is still on its way to the disk when the leader says that it is committed.
+  // The entry is not yet durable when the leader reports it as committed.
   node.step(append({ index: 1, commit: 1, isNew: false }));
   takeAppend();
   assert.equal(waiting.length, 2);
@@ -62,7 +62,7 @@ test("isNews() lets raft hear once of an entry that two appends rest on", () => 
   );
 });
 
-test("isNews() repeats in a new term what was reported in the old one", () => {
+test("isNews() reports the same entry again in a new term", () => {
   const reports = new StorageReports();
   const report = (term: number): raftpb.Message => ({
     ...raftpb.createMessage(),

@@ -4,7 +4,7 @@ import { FakeTime } from "@kvorum/base/testing";
 import { SYNC_ASIDE_MS } from "../common/limits.ts";
 import { SyncPlace } from "./sync-placement.ts";
 
-test("a slow disk is synced in the pool, until it is fast again", () => {
+test("a slow disk is synced in the thread pool until it is fast again", () => {
   const place = new SyncPlace(new FakeTime());
   const isInlineAfter = (durationMs: number): boolean => {
     for (let i = 0; i < 100; i++) place.measured(durationMs, place.isInline);
@@ -13,7 +13,7 @@ test("a slow disk is synced in the pool, until it is fast again", () => {
   assert.deepEqual([1, 5, 1].map(isInlineAfter), [true, false, true]);
 });
 
-test("a disk that is fast on average is synced in the pool for a while after it has held the loop", () => {
+test("after one sync blocks the event loop, even a fast disk is synced in the thread pool for a while", () => {
   const time = new FakeTime();
   const place = new SyncPlace(time);
   place.measured(15, true);

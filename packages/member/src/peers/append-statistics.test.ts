@@ -5,7 +5,7 @@ import { raftpb } from "@kvorum/proto";
 import { MessageType } from "@kvorum/raft";
 import { AppendStatistics } from "./append-statistics.ts";
 
-test("AppendStatistics times answers, and no append that is not answered", () => {
+test("AppendStatistics times only appends that get a response", () => {
   const time = new FakeTime();
   const statistics = new AppendStatistics(time);
   const append = { ...raftpb.createMessage(), type: MessageType.MsgApp, to: 2n };
@@ -14,7 +14,7 @@ test("AppendStatistics times answers, and no append that is not answered", () =>
     statistics.countSent([append]);
     time.advance(1);
     statistics.countReceived([response]);
-    // The commit index alone, and then nothing for a while.
+    // Send an append that carries only the commit index, then stay idle.
     statistics.countSent([{ ...append, reject: true }]);
     time.advance(10_000);
   }

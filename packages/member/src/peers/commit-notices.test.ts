@@ -11,7 +11,10 @@ const message = (fields: Partial<raftpb.Message>) => ({ ...raftpb.createMessage(
 const notice = (to: bigint, commit = 1) => message({ type: MsgApp, to, commit, reject: true });
 const append = (to: bigint) => message({ type: MsgApp, to, entries: [raftpb.createEntry()] });
 
-/** A leader of members 2 and 3, whose second write came so long after the commit of its first. */
+/**
+ * Sets up a leader of members 2 and 3 whose second write arrived `pauseMs` after its first was
+ * committed.
+ */
 function afterPause(pauseMs: number) {
   const time = new FakeTime();
   const late: raftpb.Message[] = [];
@@ -26,13 +29,13 @@ function afterPause(pauseMs: number) {
   return { time, late, notices };
 }
 
-test("followers hear of single writes at once", () => {
+test("followers are notified immediately when an isolated write commits", () => {
   const { time, notices } = afterPause(COMMIT_NOTICE_WAIT_MS);
   assert.deepEqual(notices.sift([notice(2n)]), [notice(2n)]);
   assert.equal(time.waitingCount, 0);
 });
 
-test("in a run of writes the next entries take the place of a notice", () => {
+test("in a burst of writes, the next append replaces the commit notice", () => {
   const { time, late, notices } = afterPause(0);
   assert.deepEqual(notices.sift([notice(2n), notice(3n)]), []);
   assert.deepEqual(notices.sift([append(2n)]), [append(2n)]);
@@ -40,7 +43,7 @@ test("in a run of writes the next entries take the place of a notice", () => {
   assert.deepEqual(late, [notice(3n)]);
 });
 
-test("the newest notice leaves when the first has waited its time, and the run is over", () => {
+test("when the first notice's delay expires, the newest notice is sent and the burst is over", () => {
   const { time, late, notices } = afterPause(0);
   for (const commit of [2, 3]) {
     assert.deepEqual(notices.sift([notice(2n, commit)]), []);
@@ -50,7 +53,7 @@ test("the newest notice leaves when the first has waited its time, and the run i
   assert.equal(notices.sift([append(2n), notice(2n, 4)]).length, 2);
 });
 
-test("each notice of a run has the whole time to wait", () => {
+test("each notice in a burst gets the full delay", () => {
   const { time, late, notices } = afterPause(0);
   notices.sift([notice(2n)]);
   time.advance(COMMIT_NOTICE_WAIT_MS / 2);
@@ -71,7 +74,7 @@ test("no other message overtakes a notice", () => {
   assert.deepEqual(late, []);
 });
 
-test("a follower with clients of its own hears of commits at once, for a while", () => {
+test("a follower that recently forwarded a request is notified of commits immediately", () => {
   for (const type of [MsgProp, MsgReadIndex]) {
     const { time, notices } = afterPause(0);
     notices.received([message({ type, from: 3n })]);
@@ -82,7 +85,7 @@ test("a follower with clients of its own hears of commits at once, for a while",
   }
 });
 
-test("a member hears of the commit that removes it, and no timer is left", () => {
+test("a removed member receives its pending commit notice, and no timer remains", () => {
   const { time, late, notices } = afterPause(0);
   notices.sift([notice(2n)]);
   notices.forget(2n);

@@ -34,7 +34,7 @@ function links(ids: readonly bigint[]) {
   return { part, remove, took: () => calls.splice(0) };
 }
 
-test("nothing is kept of a member that a change or a snapshot has removed", () => {
+test("no state is kept for a member removed by a conf change or a snapshot", () => {
   const { part, remove, took } = links([1n, 2n, 3n]);
   assert.deepEqual(took(), ["add 2", "add 3"]);
   remove(2n);

@@ -12,7 +12,7 @@ const { EntryNormal, EntryConfChange } = raftpb.EntryType;
 const message = (type: number, ...types: number[]): raftpb.Message =>
   ({ type, entries: types.map((Type) => ({ Type })) }) as unknown as raftpb.Message;
 
-test("while too much waits for the disk, only messages pass that bring no load", () => {
+test("while the disk backlog is at its limit, only messages that add no write load are admitted", () => {
   const backend = { pendingBytes: limits.pendingBackendBytes };
   const { log, lines } = recordLog();
   const refused: raftpb.Message[] = [];
@@ -43,7 +43,7 @@ test("while too much waits for the disk, only messages pass that bring no load",
   assert.deepEqual(backlog.admit(all), all);
 });
 
-test("a member that stops takes no more entries, and passes requests on unless it leads", () => {
+test("a stopping member accepts no more entries, and forwards proposals unless it is the leader", () => {
   const append = message(MessageType.MsgApp, EntryNormal);
   const request = message(MessageType.MsgProp, EntryNormal);
   const heartbeat = message(MessageType.MsgHeartbeat);

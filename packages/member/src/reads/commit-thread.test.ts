@@ -36,7 +36,7 @@ function flushed(backend: LmdbBackend): Promise<StorageError | null> {
   });
 }
 
-/** An entry that deletes very many keys, and something in another bucket. */
+/** Writes an entry that changes a large number of keys, and also writes to another bucket. */
 function writeLargeEntry(backend: LmdbBackend, main: number): void {
   backend.holdCommits();
   for (let sub = 0; sub < CHANGES; sub++) {
@@ -48,7 +48,7 @@ function writeLargeEntry(backend: LmdbBackend, main: number): void {
   backend.releaseCommits();
 }
 
-test("a batch with a very large entry is written by a thread, as one transaction", async () => {
+test("a batch with a very large entry is written by a worker thread in one transaction", async () => {
   const { directory, failures, threads, open } = site();
   let backend = open();
   backend.put("lease", utf8ToBytes("old"), utf8ToBytes("0"));
@@ -78,7 +78,7 @@ test("a batch with a very large entry is written by a thread, as one transaction
   fs.rmSync(directory, { recursive: true });
 });
 
-test("a thread that cannot write ends the backend", async () => {
+test("a write failure in the commit thread fails the backend", async () => {
   const { directory, failures, threads, open } = site();
   const backend = open();
   threads.isBroken = true;
@@ -90,7 +90,7 @@ test("a thread that cannot write ends the backend", async () => {
   fs.rmSync(directory, { recursive: true });
 });
 
-test("what has piled up during a defragmentation is written by a thread, to the new file", async () => {
+test("writes that accumulate during a defragmentation are written to the new file by a worker thread", async () => {
   const { directory, failures, threads, open } = site();
   let backend = open();
   writeLargeEntry(backend, 1);

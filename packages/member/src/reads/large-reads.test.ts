@@ -119,7 +119,7 @@ test("with little memory the length is measured first, and the records are read 
   assert.equal(fixture.budget.usedBytes, 0);
 });
 
-test("a canceled read returns its memory at any stage", async () => {
+test("a canceled read releases its memory at any stage", async () => {
   const fixture = onMemory();
   await fill(fixture, 2000, 2000);
   for (let turns = 0; turns < 12; turns++) {
@@ -182,7 +182,7 @@ test("a read returns the old or the new contents of a replaced store, never a mi
     assert.equal(response.count, response.kvs.length);
     seen.add(value!);
   }
-  assert.deepEqual([...seen].sort(), ["new", "old"], "both cases came about");
+  assert.deepEqual([...seen].sort(), ["new", "old"], "both cases occurred");
 });
 
 test("a compaction during a read does not change its response", async () => {

@@ -13,7 +13,7 @@ function site(limitBytes: number, maxWaiting = 100) {
   return { budget, started, enter };
 }
 
-test("a read that finds no room waits until others leave", () => {
+test("a read that does not fit in the budget waits until others finish", () => {
   const { budget, started, enter } = site(100);
   const first = enter(a, "first", 60);
   const second = enter(b, "second", 60);
@@ -24,7 +24,7 @@ test("a read that finds no room waits until others leave", () => {
   assert.equal(budget.usedBytes, 0);
 });
 
-test("the next one is of the client that has the fewest running", () => {
+test("the client with the fewest running reads is admitted next", () => {
   const { started, enter } = site(100);
   const greedy = Array.from({ length: 10 }, (_, i) => enter(a, `a${i}`, 50));
   const modest = enter(b, "b", 50);
@@ -35,19 +35,19 @@ test("the next one is of the client that has the fewest running", () => {
   assert.deepEqual(started, ["a0", "a1", "b", "a2"]);
 });
 
-test("a read larger than the budget runs alone, and is not passed by forever", () => {
+test("a read larger than the budget runs alone and is not starved", () => {
   const { started, enter } = site(100);
   const small = enter(a, "small", 10);
   const large = enter(b, "large", 500);
   enter(a, "later", 10);
-  assert.deepEqual(started, ["small"], "who came later does not keep the large one from its turn");
+  assert.deepEqual(started, ["small"], "a later read does not overtake the large one");
   small.leave();
   assert.deepEqual(started, ["small", "large"]);
   large.leave();
   assert.deepEqual(started, ["small", "large", "later"]);
 });
 
-test("memory beyond what a read needs is given as long as a quarter of the budget is free", () => {
+test("a read may take extra memory as long as a quarter of the budget stays free", () => {
   const { budget, started, enter } = site(100);
   const first = enter(a, "first", 20);
   assert.equal(first.tryTake(55), true);
@@ -60,7 +60,7 @@ test("memory beyond what a read needs is given as long as a quarter of the budge
   assert.equal(budget.usedBytes, 60);
 });
 
-test("a few reads fetch records at once; the next begins when one of them has something to send", () => {
+test("at most maxReading reads fetch concurrently, and the next starts when one has data to send", () => {
   const started: string[] = [];
   const budget = new ReadBudget({ limitBytes: 100, maxWaiting: 100, maxReading: 2 });
   const tickets = ["1", "2", "3", "4"].map(
@@ -79,7 +79,7 @@ test("a few reads fetch records at once; the next begins when one of them has so
   assert.equal(budget.usedBytes, 0);
 });
 
-test("who leaves the queue is never started, and a full queue refuses", () => {
+test("a read that leaves the queue never starts, and a full queue rejects new reads", () => {
   const { budget, started, enter } = site(10, 1);
   const running = enter(a, "running", 10);
   const waiting = enter(a, "waiting", 10);

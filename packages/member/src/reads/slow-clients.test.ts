@@ -114,7 +114,7 @@ for (const request of [{}, { keysOnly: true }, { sortOrder: 2, sortTarget: 3 }])
   });
 }
 
-test("stalled clients give up their buffered chunks, so that others are served", async () => {
+test("stalled clients release their buffered chunks so that other clients are served", async () => {
   const fixture = onMemory(8 << 20);
   await fill(fixture, 1000, 2000);
   const expected = fixture.expected();

@@ -59,7 +59,7 @@ function receiver(site: SnapshotSite, takes: boolean) {
   return { incoming, log, files };
 }
 
-test("a snapshot that raft takes replaces the store, and its record and nothing else stays", async () => {
+test("a snapshot that raft accepts replaces the store, and only its .snap file remains", async () => {
   const database = await leaderDatabase(40);
   const site = snapshotSite();
   site.put(1, "old", "v");
@@ -78,7 +78,7 @@ test("a snapshot that raft takes replaces the store, and its record and nothing 
   ]);
 });
 
-test("a snapshot that raft ignores leaves nothing behind, and the next one is welcome", async () => {
+test("a snapshot that raft ignores leaves no files, and another can be received", async () => {
   const database = await leaderDatabase(5);
   const site = snapshotSite();
   site.put(1, "old", "v");
@@ -93,7 +93,7 @@ test("a snapshot that raft ignores leaves nothing behind, and the next one is we
   assert.deepEqual(site.fileSystem.list(SNAP_DIRECTORY), []);
 });
 
-test("a database that is cut, is damaged or is ahead of its message never reaches raft", async () => {
+test("a database that is truncated, corrupt or ahead of its message never reaches raft", async () => {
   const database = await leaderDatabase(30);
   const site = snapshotSite();
   const { incoming, log } = receiver(site, true);
@@ -113,7 +113,7 @@ test("a database that is cut, is damaged or is ahead of its message never reache
   assert.deepEqual(log, []);
 });
 
-test("a sync that fails while the last bytes arrive ends the snapshot", async () => {
+test("a sync that fails while the last bytes arrive aborts the snapshot", async () => {
   const site = snapshotSite();
   const { incoming, log, files } = receiver(site, true);
   const open = site.fileSystem.open.bind(site.fileSystem);
@@ -133,8 +133,8 @@ test("a sync that fails while the last bytes arrive ends the snapshot", async ()
     hasEnded = true;
   });
   await new Promise((resolve) => setImmediate(resolve));
-  assert.equal(hasEnded, false, "the member's end waits for the file");
-  // A later sync succeeds, as the system has told of the page.
+  assert.equal(hasEnded, false, "shutdown waits for the pending file sync");
+  // A later sync succeeds, because the OS reports a failed page write only once.
   for (const later of syncs.splice(1)) later(null);
   syncs[0]!(new Error("lost a page"));
   await finished;
@@ -143,7 +143,7 @@ test("a sync that fails while the last bytes arrive ends the snapshot", async ()
   assert.deepEqual(site.fileSystem.list(SNAP_DIRECTORY), []);
 });
 
-test("open() takes one at a time, and abort() makes room", () => {
+test("open() accepts one snapshot at a time, and abort() allows the next", () => {
   const site = snapshotSite();
   const { incoming } = receiver(site, true);
   const sink = incoming.open(snapshotMessage(9), null);

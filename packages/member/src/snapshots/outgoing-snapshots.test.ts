@@ -40,24 +40,28 @@ function sender(options: Parameters<typeof snapshotSite>[0] = {}) {
   return { site, outgoing, files, sent, dropped, reported, time };
 }
 
-/** What raft knows of the one follower. */
+/** Returns Raft's progress for the only follower. */
 function follower(state: ProgressState, match: number) {
   return { progress: () => [{ id: 0xbn, state, match }] };
 }
 
-test("one export serves all that wait, and its file goes with its last user", async () => {
+test("one export serves all waiting followers, and its file is deleted after the last reader closes", async () => {
   const { site, outgoing, sent, dropped } = sender();
   outgoing.add(snapshotMessage(2));
   outgoing.add({ ...snapshotMessage(2), to: 0xcn });
   outgoing.add({ ...snapshotMessage(2), to: 0xcn });
-  assert.deepEqual(dropped, [0xcn], "one at a time for each follower");
+  assert.deepEqual(dropped, [0xcn], "only one snapshot per follower at a time");
   await settled();
   assert.deepEqual(
     sent.map(({ message }) => message.to),
     [0xbn, 0xcn],
   );
   for (const { message } of sent) {
-    assert.equal(message.snapshot?.metadata?.index, 7, "as applied now, not as raft asked");
+    assert.equal(
+      message.snapshot?.metadata?.index,
+      7,
+      "uses the current applied index, not the index that raft requested",
+    );
     assert.equal(message.snapshot?.metadata?.term, 3);
     assert.ok(message.snapshot?.data?.length);
   }
@@ -69,7 +73,7 @@ test("one export serves all that wait, and its file goes with its last user", as
   assert.deepEqual(site.fileSystem.list(SNAP_DIRECTORY), []);
 });
 
-test("holdsLog is true from the request until the follower has caught up or time is over", async () => {
+test("holdsLog is true from the request until the follower catches up or the hold times out", async () => {
   const { outgoing, sent, time } = sender();
   assert.equal(outgoing.holdsLog, false);
   outgoing.add(snapshotMessage(2));
@@ -92,7 +96,7 @@ test("holdsLog is true from the request until the follower has caught up or time
   assert.equal(outgoing.holdsLog, false);
 });
 
-test("holdsLog is false once the follower was removed, or this member leads no more", async () => {
+test("holdsLog is false once the follower is removed or this member loses leadership", async () => {
   const { outgoing, sent } = sender();
   for (const release of [
     () => outgoing.removed(0xbn),
@@ -113,7 +117,7 @@ test("holdsLog is false once a member was removed before its snapshot arrived", 
   outgoing.add(snapshotMessage(2));
   await settled();
   outgoing.removed(0xbn);
-  assert.equal(outgoing.holdsLog, false, "on its way");
+  assert.equal(outgoing.holdsLog, false, "in flight");
   sent[0]!.body.close();
   outgoing.add(snapshotMessage(2));
   outgoing.removed(0xbn);
@@ -123,7 +127,7 @@ test("holdsLog is false once a member was removed before its snapshot arrived", 
   assert.deepEqual(site.fileSystem.list(SNAP_DIRECTORY), []);
 });
 
-test("raft hears of failures in a row after a growing pause, and of all else at once", async () => {
+test("consecutive failures are reported to raft with backoff, and other results immediately", async () => {
   const { outgoing, reported, time } = sender();
   const pauses: number[] = [];
   for (let i = 0; i < 8; i++) {
@@ -145,7 +149,7 @@ test("raft hears of failures in a row after a growing pause, and of all else at 
   assert.equal(time.waitingCount, 0);
 });
 
-test("without room for the file the followers wait, and the next request is served", async () => {
+test("a full disk fails the snapshots of waiting followers, and the next request succeeds", async () => {
   let isFull = true;
   const { site, outgoing, sent, reported, time } = sender({
     fault: (operation) => (isFull && operation === "write" ? { systemCode: "ENOSPC" } : null),
@@ -163,7 +167,7 @@ test("without room for the file the followers wait, and the next request is serv
   sent[0]!.body.close();
 });
 
-test("stop() drops what waits, and what was being exported ends without a trace", async () => {
+test("stop() drops pending snapshots, and an export in progress leaves no file behind", async () => {
   const { site, outgoing, files, sent, dropped } = sender();
   outgoing.add(snapshotMessage(2));
   outgoing.stop();

@@ -7,7 +7,7 @@ import { Snapshots } from "./snapshots.ts";
 interface Bench {
   readonly snapshots: Snapshots;
   readonly recorded: number[];
-  /** Ends the writing of the `.snap` file. */
+  /** Callbacks that each complete the write of a `.snap` file. */
   readonly saved: (() => void)[];
 }
 
@@ -55,7 +55,7 @@ test("Snapshots records its snapshot in the log once the file is durable", () =>
   assert.deepEqual(recorded, [148]);
 });
 
-test("Snapshots records no snapshot behind a newer one of the leader", () => {
+test("Snapshots does not record a snapshot after a newer one arrives from the leader", () => {
   const { snapshots, recorded, saved } = bench(148);
   snapshots.check();
   snapshots.superseded(186);

@@ -1,4 +1,4 @@
-/** Stand-ins for the other members and the log of the tests in this folder. */
+/** Fake peers and a recording logger for this package's tests. */
 
 import {
   type PeerHash,
@@ -12,7 +12,7 @@ import {
 import { etcdserverpb } from "@kvorum/proto";
 import { Logger } from "@kvorum/telemetry";
 
-/** What the member behind a URL answers; what is left out is refused. */
+/** The responses of the member at a URL. A request without a handler fails. */
 export interface FakeResponses {
   readonly members?: () => PeerMembership | Promise<PeerMembership>;
   readonly versions?: () => PeerVersions | Promise<PeerVersions>;
@@ -24,9 +24,9 @@ export interface FakeResponses {
 }
 
 export class FakePeerRequests implements PeerRequests {
-  /** By URL. */
+  /** Responses, keyed by URL. */
   readonly answers = new Map<string, FakeResponses>();
-  /** `operation url` of each question, in order; with the timeout where that matters. */
+  /** The requests made, in order, as `operation url`. Includes the timeout when relevant. */
   readonly asked: string[] = [];
   readonly timeoutsMs: number[] = [];
 
@@ -80,7 +80,7 @@ export class FakePeerRequests implements PeerRequests {
 
 export interface RecordedLog {
   readonly log: Logger;
-  /** `level: message`, with the error field where there is one. */
+  /** Log lines formatted as `level: message`, followed by the error field if present. */
   readonly lines: string[];
 }
 

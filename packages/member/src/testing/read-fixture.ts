@@ -1,4 +1,4 @@
-/** A store with its large reads, and a client with manual flow control. */
+/** A store with LargeReads, and a client with manual flow control. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -182,7 +182,7 @@ export async function fill(
   for (let i = 0; i < 50; i++) fixture.put(`k${i}`, `fresh ${i}`);
 }
 
-/** Installs other contents, as the member does with a snapshot. */
+/** Replaces the store's contents, as a member does when it installs a snapshot. */
 export async function replaceStore(
   { backend, jobs, reads, store }: ReadFixture,
   content: BuiltStore["content"],

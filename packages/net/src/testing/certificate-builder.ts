@@ -18,11 +18,11 @@ export interface CertificateSpec {
   readonly issuer?: TestCertificate;
   readonly keys?: KeyPairKeyObjectResult | KeyKind;
   readonly extensions?: readonly Buffer[];
-  /** The validity period in hours from now. By default, it is valid. */
+  /** The validity period in hours from now. By default, the certificate is currently valid. */
   readonly hours?: readonly [from: number, to: number];
   readonly hash?: "md5" | "sha1" | "sha256" | "sha384" | "sha512" | "pss";
   readonly version?: 1 | 3;
-  /** The serial number's DER content in hexadecimal. By default, it is unique. */
+  /** The serial number's DER content in hexadecimal. Defaults to a unique value. */
   readonly serial?: string;
   /** Replaces the encoded issuer name. */
   readonly issuerName?: Buffer;

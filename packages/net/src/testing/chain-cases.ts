@@ -1,4 +1,4 @@
-/** Certificate chains, with the verdicts that Go etcd gives them. */
+/** Certificate chains, and whether Go etcd accepts each of them. */
 
 import { encodeDer, Tag } from "../x509/der.ts";
 import {
@@ -73,7 +73,7 @@ function viaIntermediate(changes: Parameters<typeof threeLevels>[1]): Build {
   };
 }
 
-/** A root with name constraints, and a leaf for 127.0.0.1 with further names. */
+/** A root with name constraints, and a leaf for 127.0.0.1 with additional names. */
 function constrained(
   constraints: Parameters<typeof nameConstraints>[0],
   ...names: string[]

@@ -1,4 +1,4 @@
-/** Test certificates, and the matrix that compares Kvorum's verdicts with Go's. */
+/** Test certificates, and the matrix that compares Kvorum's certificate validation with Go's. */
 export {
   alternativeNames,
   buildCertificate,

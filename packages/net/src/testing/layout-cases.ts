@@ -1,4 +1,4 @@
-/** Layouts of CA, certificate and key files, with the verdicts that Go etcd gives them. */
+/** Layouts of CA, certificate and key files, and whether Go etcd accepts each of them. */
 
 import { encodePem } from "../tls/pem.ts";
 import { hex, type TestCertificate } from "./certificate-builder.ts";

@@ -1,4 +1,4 @@
-/** The shape of a case in the certificate matrix, and the certificates that cases start from. */
+/** The type of a case in the certificate matrix, and the base certificates for the cases. */
 
 import {
   alternativeNames,
@@ -8,7 +8,7 @@ import {
   type TestCertificate,
 } from "./certificate-builder.ts";
 
-/** What the remote side is to the program under test. */
+/** The role of the remote side, as seen by the program under test. */
 export type RemoteRole = "client" | "peer" | "server";
 
 export interface PemPair {
@@ -19,7 +19,10 @@ export interface PemPair {
 export interface CaseFiles {
   /** The CA file of the program under test. */
   readonly ca: string | Buffer;
-  /** Its own certificate and key files. The remote side verifies them against `probeCa`. */
+  /**
+   * The certificate and key files of the program under test. The remote side verifies them against
+   * `probeCa`.
+   */
   readonly local?: PemPair;
   /** What the remote side presents. */
   readonly remote: PemPair;
@@ -31,15 +34,18 @@ export interface MatrixCase {
   readonly name: string;
   /** The roles in which Go etcd 3.7 accepts the remote side. */
   readonly accepted: readonly RemoteRole[];
-  /** The same for Debian's etcd 3.4 (Go 1.19), if it differs. */
+  /** The roles that Debian's etcd 3.4 (Go 1.19) accepts, if different from `accepted`. */
   readonly acceptedBy34?: readonly RemoteRole[];
-  /** The same for Kvorum, if docs/compatibility.md lists a difference. */
+  /** The roles that Kvorum accepts, if docs/compatibility.md lists a difference. */
   readonly acceptedByKvorum?: readonly RemoteRole[];
-  /** The client library converts this encoding, which is an error in a file. */
+  /** Set if the client library converts this encoding, although it is invalid in a file. */
   readonly isConvertedByLibrary?: true;
   /** The host that dialers use; 127.0.0.1 by default. */
   readonly host?: "localhost";
-  /** Names are unique to a case, so that the CA files of several cases can be concatenated. */
+  /**
+   * Builds the case's files. Certificate names are unique per case, so that the CA files of several
+   * cases can be concatenated.
+   */
   build(pki: Pki): CaseFiles;
 }
 
@@ -50,7 +56,7 @@ export const LOOPBACK = alternativeNames("IP:127.0.0.1");
 
 type Overrides = Partial<CertificateSpec>;
 
-/** Issues valid certificates, unless overrides say otherwise. */
+/** Issues certificates that are valid unless overridden. */
 export class Pki {
   readonly #suffix: string;
 
@@ -91,7 +97,7 @@ export function pairOf(leaf: TestCertificate, ...others: readonly TestCertificat
 }
 
 const probePki = new Pki("of the probes");
-/** The CA that the remote side trusts, and an intermediate of it. */
+/** The CA that the remote side trusts. `localIssuer` is its intermediate. */
 export const probeCa = probePki.root();
 export const localIssuer = probePki.intermediate(probeCa);
 

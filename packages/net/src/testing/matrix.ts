@@ -67,12 +67,14 @@ export function writeCaseFiles(
   };
 }
 
-/** Kvorum's expected verdict: Go's, unless a difference is documented. */
+/** Whether Kvorum is expected to accept the case. Matches Go unless a difference is documented. */
 export function kvorumAccepts(one: MatrixCase, role: RemoteRole): boolean {
   return (one.acceptedByKvorum ?? one.accepted).includes(role);
 }
 
-/** Fails with the list of all cases whose verdict is not the expected one. */
+/**
+ * Asserts that each case is accepted or rejected as expected, and lists all mismatches on failure.
+ */
 export async function assertVerdicts(
   cases: readonly BuiltCase[],
   expected: (one: BuiltCase) => boolean,

@@ -20,7 +20,7 @@ function read(maxBytes: number): { stream: PassThrough; outcomes: string[]; ende
   return { stream, outcomes, ended };
 }
 
-test("readBoundedBody() gives a body of exactly the allowed length", async () => {
+test("readBoundedBody() accepts a body of exactly the maximum length", async () => {
   const { stream, outcomes, ended } = read(6);
   stream.write("abc");
   stream.end("def");
@@ -28,7 +28,7 @@ test("readBoundedBody() gives a body of exactly the allowed length", async () =>
   assert.deepEqual(outcomes, ["abcdef"]);
 });
 
-test("readBoundedBody() stops at the first byte too many, once", async () => {
+test("readBoundedBody() stops at the first byte over the limit and reports it once", async () => {
   const { stream, outcomes, ended } = read(5);
   stream.write("abc");
   stream.write("def");
@@ -38,7 +38,7 @@ test("readBoundedBody() stops at the first byte too many, once", async () => {
   assert.deepEqual(outcomes, ["too long"]);
 });
 
-test("readBoundedBody() says once that a body broke off", async () => {
+test("readBoundedBody() reports an aborted body once", async () => {
   const { stream, outcomes, ended } = read(5);
   stream.write("abc");
   stream.destroy(new Error("reset"));

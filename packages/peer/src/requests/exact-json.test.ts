@@ -8,7 +8,7 @@ test("parseExactJson() keeps every digit of an integer", () => {
   ]);
 });
 
-test("parseExactJson() leaves digits in strings, fractions and names alone", () => {
+test("parseExactJson() does not convert digits in strings, fractions or keys", () => {
   const text = '{"1":"a 12 \\" 34 \\\\","x":1.5,"y":2e3,"z":[true,null,"5"]}';
   assert.deepEqual(parseExactJson(text), {
     "1": 'a 12 " 34 \\',
@@ -28,7 +28,7 @@ test("parseExactJson() rejects invalid JSON", () => {
   }
 });
 
-test("parseUint64() takes 64 bits and no more", () => {
+test("parseUint64() accepts only unsigned 64-bit integers", () => {
   assert.equal(parseUint64("18446744073709551615"), 2n ** 64n - 1n);
   assert.equal(parseUint64("0"), 0n);
   for (const text of ["18446744073709551616", "-1", "", "1a", "0x1", "000000000000000000001"]) {

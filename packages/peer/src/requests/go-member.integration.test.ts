@@ -1,4 +1,4 @@
-/** Every request to a Go member, etcd 3.4 of the machine; skipped where there is none. */
+/** Sends every peer request to the host's Go etcd 3.4. Skipped if it is not installed. */
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -42,7 +42,7 @@ describe("HttpPeerRequests and etcd 3.4", { skip: isGo34 ? false : "no etcd 3.4 
     urls = [peerUrl];
     const flags = {
       name: "go",
-      // Its old logger makes 3.4 fall silent where hashkv refuses.
+      // With its old logger, etcd 3.4 does not respond when it rejects a hashkv request.
       logger: "zap",
       "data-dir": directory,
       "listen-client-urls": clientUrl,
@@ -103,7 +103,7 @@ describe("HttpPeerRequests and etcd 3.4", { skip: isGo34 ? false : "no etcd 3.4 
     );
   });
 
-  test("hashKv() with both refusals", async () => {
+  test("hashKv(), including the Compacted and FutureRev errors", async () => {
     for (let i = 0; i < 3; i++) await call("/kv/put", { key: "YQ==", value: "MQ==" });
     const now = await requests.hashKv(urls, 0, LIMITS);
     assert.deepEqual([now.revision, now.compactRevision], [4, -1]);
@@ -134,7 +134,7 @@ describe("HttpPeerRequests and etcd 3.4", { skip: isGo34 ? false : "no etcd 3.4 
     await assert.rejects(requests.timeToLive(urls, { id: 1n, keys: false }, LIMITS), notFound);
   });
 
-  test("promote() of a voter and of nobody", async () => {
+  test("promote() rejects a voter and an unknown member", async () => {
     const [own] = (await requests.members(urls, LIMITS)).members;
     const code = (expected: string) => (error: unknown) =>
       error instanceof RequestError && error.code === expected;

@@ -1,4 +1,4 @@
-/** Both sides of the requests over loopback, and the bytes between them. */
+/** Tests the client, the handler and the wire format of peer requests over loopback. */
 
 import assert from "node:assert/strict";
 import { createServer, type IncomingMessage } from "node:http";
@@ -60,7 +60,7 @@ function rejectsWith(code: ErrorCode): (error: unknown) => true {
   };
 }
 
-test("members() brings ids of 64 bits over unharmed, in order, with the cluster's id", async (t) => {
+test("members() returns members sorted, with exact 64-bit IDs and the cluster ID", async (t) => {
   const { requests, urls, loopback } = await start(t, { members: () => memberList });
   const { clusterId, members } = await requests.members(urls, LIMITS);
   assert.equal(clusterId, CLUSTER_ID);
@@ -75,7 +75,7 @@ test("members() brings ids of 64 bits over unharmed, in order, with the cluster'
   );
 });
 
-test("members() rejects what is no membership", async (t) => {
+test("members() rejects a response that is not a valid membership", async (t) => {
   const bodies = ["", "{}", "[1]", '[{"id":1.5}]', '[{"id":-1}]', '[{"id":1,"peerURLs":[2]}]'];
   for (const body of bodies) {
     await using loopback = await serve((_request, response) => {
@@ -87,7 +87,7 @@ test("members() rejects what is no membership", async (t) => {
   await assert.rejects(client(t).members([nameless.url], LIMITS), PeerRequestError);
 });
 
-test("versions() tells what is undecided or not said from what is", async (t) => {
+test("versions() distinguishes undecided or missing versions from known ones", async (t) => {
   let versions: ReturnType<PeerServices["versions"]> = {
     server: "3.7.1",
     cluster: null,
@@ -118,7 +118,7 @@ test("versions() tells what is undecided or not said from what is", async (t) =>
   });
 });
 
-test("isDowngradeEnabled() gives either answer, and rejects a page of a release without it", async (t) => {
+test("isDowngradeEnabled() returns true or false, and rejects the 404 of a release without the endpoint", async (t) => {
   let respond: () => Promise<boolean> = async () => true;
   const { requests, urls, loopback } = await start(t, { isDowngradeEnabled: () => respond() });
   assert.equal(await requests.isDowngradeEnabled(urls, LIMITS), true);
@@ -137,7 +137,7 @@ test("isDowngradeEnabled() gives either answer, and rejects a page of a release 
   );
 });
 
-test("promote() carries the id in decimal, the token, and each verdict back", async (t) => {
+test("promote() sends the decimal ID and the token, and propagates each error", async (t) => {
   const requested: (readonly [bigint, string])[] = [];
   let respond: () => Promise<readonly etcdserverpb.Member[]> = async () => memberList;
   const { requests, urls, loopback } = await start(t, {
@@ -182,7 +182,7 @@ test("promote() carries the id in decimal, the token, and each verdict back", as
   assert.deepEqual(loopback.failures, []);
 });
 
-test("promote() takes 408 for a timeout and never asks twice", async (t) => {
+test("promote() treats 408 as a timeout and never retries", async (t) => {
   let count = 0;
   await using loopback = await serve((_request, response) => {
     count++;
@@ -192,7 +192,7 @@ test("promote() takes 408 for a timeout and never asks twice", async (t) => {
   assert.equal(count, 1);
 });
 
-test("hashKv() sends a body with a GET and reads the verdicts by their texts", async (t) => {
+test("hashKv() sends a GET with a body and identifies errors by their messages", async (t) => {
   let respond: PeerServices["hashKv"] = async (revision) => ({
     hash: 581434951,
     revision: 7,
@@ -231,7 +231,7 @@ test("hashKv() sends a body with a GET and reads the verdicts by their texts", a
   await assert.rejects(stranger.hashKv(urls, 5, LIMITS), rejectsWith("ClusterIDMismatch"));
 });
 
-test("hashKv() is given up by the answering member when the asking one is gone", async (t) => {
+test("the serving member aborts hashKv() when the requester disconnects", async (t) => {
   let aborted = (): void => {};
   const isAborted = new Promise<void>((resolve) => {
     aborted = resolve;
@@ -250,9 +250,9 @@ test("hashKv() is given up by the answering member when the asking one is gone",
   await isAborted;
 });
 
-test("renewLease() and timeToLive() exchange etcd's own bytes", async (t) => {
+test("renewLease() and timeToLive() use etcd's wire format", async (t) => {
   const id = 0x5440a1f8_45f2bd06n;
-  // Fields of keys `a` and `b`.
+  // The encoded fields for keys `a` and `b`.
   const packed = Uint8Array.of(0x2a, 1, 0x61, 0x2a, 1, 0x62);
   const { requests, urls, loopback } = await start(t, {
     renewLease: async () => 60,
@@ -292,7 +292,7 @@ test("renewLease() and timeToLive() exchange etcd's own bytes", async (t) => {
   );
 });
 
-test("lease requests map every refusal both ways", async (t) => {
+test("lease requests map each error to an HTTP response and back", async (t) => {
   let code: ErrorCode = "LeaseNotFound";
   const refuse = () => Promise.reject(new RequestError(code));
   const { requests, urls, loopback } = await start(t, { renewLease: refuse, timeToLive: refuse });
@@ -320,7 +320,7 @@ test("lease requests map every refusal both ways", async (t) => {
   }
 });
 
-test("PeerRequestHandler refuses malformed and oversized lease requests", async (t) => {
+test("PeerRequestHandler rejects malformed and oversized lease requests", async (t) => {
   const { loopback } = await start(t, {});
   for (const path of ["/leases", "/leases/internal"]) {
     const bad = await rawRequest(loopback.port, {
@@ -341,7 +341,7 @@ test("PeerRequestHandler refuses malformed and oversized lease requests", async 
   }
 });
 
-test("PeerRequestHandler names the allowed method and leaves other paths alone", async (t) => {
+test("PeerRequestHandler sets the Allow header on 405 and ignores other paths", async (t) => {
   const { loopback } = await start(t, { members: () => [] });
   const allowed = [
     ["/members", "GET"],
@@ -366,7 +366,7 @@ test("PeerRequestHandler names the allowed method and leaves other paths alone",
   );
 });
 
-test("PeerRequestHandler answers 500 and reports when a service fails by a bug", async (t) => {
+test("PeerRequestHandler responds with 500 and reports an unexpected service error", async (t) => {
   const bug = new TypeError("bug");
   const { loopback } = await start(t, { hashKv: () => Promise.reject(bug) });
   const raw = await rawRequest(loopback.port, {
@@ -378,7 +378,7 @@ test("PeerRequestHandler answers 500 and reports when a service fails by a bug",
   assert.deepEqual(loopback.failures, [bug]);
 });
 
-test("requests go on to the next URL when one gives no usable answer", async (t) => {
+test("requests try the next URL if one returns no usable response", async (t) => {
   const { requests, loopback } = await start(t, {
     versions: () => ({ server: "3.7.1", cluster: "3.7.0", storage: null }),
   });
@@ -389,7 +389,7 @@ test("requests go on to the next URL when one gives no usable answer", async (t)
   await assert.rejects(requests.versions([], LIMITS), PeerRequestError);
 });
 
-test("a verdict of one URL is final", async (t) => {
+test("an application error from one URL is not retried on the next", async (t) => {
   let count = 0;
   const { requests, urls } = await start(t, {
     renewLease: () => {
@@ -402,7 +402,7 @@ test("a verdict of one URL is final", async (t) => {
   assert.equal(count, 1);
 });
 
-test("a silent member is given up at the timeout, which covers all URLs", async (t) => {
+test("a request to an unresponsive member times out, with one timeout for all URLs", async (t) => {
   const timers = new FakeTime();
   let arrived: () => void = () => {};
   const arrival = new Promise<void>((resolve) => {
@@ -422,7 +422,7 @@ test("a silent member is given up at the timeout, which covers all URLs", async 
   assert.equal(timers.waitingCount, 0);
 });
 
-test("close() cuts what is on its way and refuses what comes after", async (t) => {
+test("close() aborts in-flight requests and rejects later ones", async (t) => {
   let arrived: () => void = () => {};
   const arrival = new Promise<void>((resolve) => {
     arrived = resolve;
@@ -436,7 +436,7 @@ test("close() cuts what is on its way and refuses what comes after", async (t) =
   await assert.rejects(requests.versions([silent.url], LIMITS), /the connections were closed/);
 });
 
-/** A server that cuts a connection on the second request that it carries. */
+/** Creates a server that resets each connection on its second request. */
 function forgetfulServer(seen: { connections: number; requests: string[] }) {
   const carried = new Map<Socket, number>();
   const server = createServer((request: IncomingMessage, response) => {
@@ -454,7 +454,7 @@ function forgetfulServer(seen: { connections: number; requests: string[] }) {
   return server;
 }
 
-test("requests outlive the reset of a kept connection", async (t) => {
+test("requests survive the reset of a keep-alive connection", async (t) => {
   const seen = { connections: 0, requests: [] as string[] };
   await using loopback = await serveWith(forgetfulServer(seen));
   const requests = client(t);
@@ -464,7 +464,7 @@ test("requests outlive the reset of a kept connection", async (t) => {
   assert.ok(seen.connections >= 2 && seen.requests.length > 3, JSON.stringify(seen));
 });
 
-test("promote() takes a connection of its own", async (t) => {
+test("promote() uses a dedicated connection", async (t) => {
   const seen = { connections: 0, requests: [] as string[] };
   await using loopback = await serveWith(forgetfulServer(seen));
   const requests = client(t);

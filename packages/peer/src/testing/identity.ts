@@ -1,6 +1,6 @@
 /**
- * A member's identity for tests only: a certificate for 127.0.0.1, good for both sides of a
- * connection, that is its own authority.
+ * A test-only member identity: a self-signed CA certificate for 127.0.0.1, valid for both client
+ * and server authentication.
  */
 
 export const CERTIFICATE = `-----BEGIN CERTIFICATE-----

@@ -1,21 +1,21 @@
-/** A peer of bare sockets: takes requests apart by hand and answers with the bytes of a script. */
+/** A fake peer on raw sockets that parses HTTP requests itself and sends scripted responses. */
 
 import { createServer, type Server, type Socket } from "node:net";
 import type { TestContext } from "node:test";
 import { type Notes, TestMember } from "./test-member.ts";
 
 export interface ScriptedRequest {
-  /** Such as `POST /raft`. */
+  /** The method and path, such as `POST /raft`. */
   readonly line: string;
   readonly headers: ReadonlyMap<string, string>;
-  /** The whole body where its length was given; empty for chunked ones. */
+  /** The body if the request has a Content-Length; empty for chunked requests. */
   readonly body: Buffer;
   readonly socket: Socket;
-  /** Counts the connections from 1. */
+  /** The connection's sequence number, starting at 1. */
   readonly connection: number;
 }
 
-/** Bytes to answer with, or null to answer nothing. */
+/** Returns the raw response to a request, or null to send no response. */
 export type Script = (request: ScriptedRequest) => string | null;
 
 export class ScriptedPeer {
@@ -35,7 +35,10 @@ export class ScriptedPeer {
     server.on("connection", (socket: Socket) => this.#accept(socket));
   }
 
-  /** `notes` are told of each request, so that a member's `until` may look at them. */
+  /**
+   * Starts the peer. Each request notifies `member.notes`, so that `member.until` can wait for
+   * requests.
+   */
   static async listen(t: TestContext, script: Script, member: TestMember): Promise<ScriptedPeer> {
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
@@ -53,7 +56,7 @@ export class ScriptedPeer {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** How many requests had this line. */
+  /** Returns the number of requests with the given request line. */
   count(line: string): number {
     return this.requests.filter((request) => request.line === line).length;
   }
@@ -105,12 +108,12 @@ export class ScriptedPeer {
 
 export const NO_CONTENT = "HTTP/1.1 204 No Content\r\n\r\n";
 
-/** An answer with this text. */
+/** Returns a raw HTTP response with `text` as its body. */
 export function plainResponse(status: number, text: string): string {
   return `HTTP/1.1 ${status} Status\r\nContent-Length: ${text.length + 1}\r\n\r\n${text}\n`;
 }
 
-/** A member on its own, with what it needs to be stopped at the end of the test. */
+/** Starts a member without peers, and stops it when the test finishes. */
 export async function startMember(
   t: TestContext,
   options: Parameters<typeof TestMember.start>[0],
@@ -120,7 +123,7 @@ export async function startMember(
   return member;
 }
 
-/** One turn of the event loop, sockets included. */
+/** Waits for one event-loop iteration, including socket I/O. */
 export function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

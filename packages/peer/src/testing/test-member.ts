@@ -1,4 +1,4 @@
-/** A member for tests: the transport on a listener of its own, and a receiver that takes notes. */
+/** A test member: a transport with a dedicated listener, and a receiver that records its calls. */
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -15,12 +15,15 @@ import type {
 } from "../transport/transport-options.ts";
 import type { PeerReceiver, SnapshotSink } from "../transport-port.ts";
 
-/** Only a hang takes so long, however busy the machine is. */
+/** Long enough that only a hang exceeds it, even on a busy host. */
 const HANG_LIMIT_MS = 180_000;
 
 export const CLUSTER_ID = 0xba727bc531d249a5n;
 
-/** Resolves as soon as the condition holds, looked at after each note; rejects in the end. */
+/**
+ * Waits for conditions. `until` rechecks its condition on each `changed()` call, and rejects on
+ * timeout.
+ */
 export class Notes {
   readonly #waiting = new Set<() => void>();
 
@@ -46,7 +49,7 @@ export class Notes {
   }
 }
 
-/** A database in memory, on its way in. */
+/** Collects an incoming snapshot database in memory. */
 export class MemorySink implements SnapshotSink {
   readonly chunks: Uint8Array[] = [];
   outcome: "open" | "finished" | "aborted" = "open";
@@ -166,7 +169,7 @@ export class RecordingLogger implements PeerLogger {
     this.#add("error", message, fields);
   }
 
-  /** Lines with this text, of any level. */
+  /** Returns the number of log lines, at any level, that contain `text`. */
   count(text: string): number {
     return this.lines.filter((line) => line.includes(text)).length;
   }
@@ -246,14 +249,14 @@ export interface TestMemberOptions {
   readonly snapshotFormat?: string;
   readonly id: bigint;
   readonly clusterId?: bigint;
-  /** Any free one unless given. */
+  /** Defaults to any free port. */
   readonly port?: number;
   readonly limits?: Partial<TransportLimits>;
   readonly clock?: Clock;
   readonly timers?: Timers;
   readonly serverVersion?: string;
   readonly minClusterVersion?: string;
-  /** A listener of another kind, such as one with TLS. */
+  /** Creates a custom server, such as one with TLS. */
   readonly createServer?: (
     listener: (request: IncomingMessage, response: ServerResponse) => void,
   ) => Server;
@@ -271,7 +274,7 @@ export class TestMember {
   readonly port: number;
   readonly transport: HttpTransport;
   readonly server: Server;
-  /** Requests that were not the transport's. */
+  /** The number of requests that the transport did not handle. */
   unhandled = 0;
 
   private constructor(options: TestMemberOptions, server: Server) {
@@ -315,7 +318,7 @@ export class TestMember {
     return member;
   }
 
-  /** Peers of each other. */
+  /** Adds each member as a peer of all the others. */
   static connect(...members: readonly TestMember[]): void {
     for (const member of members) {
       for (const other of members) member.transport.addPeer(other.id, [other.url]);
@@ -327,7 +330,7 @@ export class TestMember {
     return this.notes.until(withLog, condition, limitMs);
   }
 
-  /** Streams that this member reads, and those that it writes. */
+  /** The number of inbound and outbound streams that this member has established. */
   get streams(): { readonly in: number; readonly out: number } {
     const established = this.logger.lines.filter((line) => line.includes(" established TCP"));
     return {
@@ -343,7 +346,7 @@ export class TestMember {
   }
 }
 
-/** A message with these fields and zeros else. */
+/** Returns a message with the given fields and zero values for all others. */
 export function raftMessage(fields: Partial<raftpb.Message>): raftpb.Message {
   return { ...raftpb.createMessage(), ...fields };
 }

@@ -1,4 +1,4 @@
-/** How a member dials its peers: pace, deadlines, refusals; probes and what they find. */
+/** Tests how a member dials its peers (retry interval, timeouts, rejections) and probes them. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -18,12 +18,12 @@ const MESSAGE_STREAM = "GET /raft/stream/message/a1";
 const APPEND_STREAM = "GET /raft/stream/msgapp/a1";
 const PROBE = "GET /raft/probing";
 
-/** Streams with this answer, probes with a healthy one. */
+/** Returns a script that sends `response` to stream requests and a healthy response to probes. */
 function streamsWith(response: string | null): Script {
   return ({ line }) => (line.includes("/stream/") ? response : plainResponse(200, '{"OK":true}'));
 }
 
-test("StreamDialer asks for both streams with all headers", async (t) => {
+test("StreamDialer requests both streams with all headers", async (t) => {
   const a = await startMember(t, { id: A });
   const peer = await ScriptedPeer.listen(t, streamsWith(null), a);
   a.transport.addPeer(B, [peer.url]);
@@ -43,7 +43,7 @@ test("StreamDialer asks for both streams with all headers", async (t) => {
   }
 });
 
-test("StreamDialer tries a refused stream again after 100 ms, and never sooner", async (t) => {
+test("StreamDialer retries a rejected stream after 100 ms, and never sooner", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const peer = await ScriptedPeer.listen(
@@ -61,10 +61,10 @@ test("StreamDialer tries a refused stream again after 100 ms, and never sooner",
     assert.equal(peer.count(MESSAGE_STREAM), attempts);
     time.advance(1);
   }
-  assert.equal(a.logger.count("does not know this member"), 2, "not a line for each");
+  assert.equal(a.logger.count("does not know this member"), 2, "does not log every attempt");
 });
 
-test("StreamDialer says why a peer refuses, and when the peer is too old", async (t) => {
+test("StreamDialer logs why a peer rejects a stream, and when the peer is too old", async (t) => {
   const cases: readonly (readonly [string, string])[] = [
     [plainResponse(412, "cluster ID mismatch"), "due to cluster ID mismatch"],
     [plainResponse(412, "incompatible version"), "due to server version incompatibility"],
@@ -89,7 +89,7 @@ test("StreamDialer says why a peer refuses, and when the peer is too old", async
   }
 });
 
-test("StreamDialer gives up an answer that does not come, after five seconds", async (t) => {
+test("StreamDialer times out after five seconds without a response", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const peer = await ScriptedPeer.listen(t, streamsWith(null), a);
@@ -105,7 +105,7 @@ test("StreamDialer gives up an answer that does not come, after five seconds", a
   await a.until("both are asked for again", () => peer.count(MESSAGE_STREAM) === 2);
 });
 
-test("both streams leave a silent URL for the next one", async (t) => {
+test("both streams fail over from an unresponsive URL to the next one", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const silent = await ScriptedPeer.listen(t, streamsWith(null), a);
@@ -120,7 +120,7 @@ test("both streams leave a silent URL for the next one", async (t) => {
   assert.equal(silent.count(MESSAGE_STREAM) + silent.count(APPEND_STREAM), 2);
 });
 
-test("idle streams live by their heartbeats, and a silent one ends", async (t) => {
+test("heartbeats keep idle streams open, and a stream without them times out", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const b = await startMember(t, { id: B, clock: time, timers: time });
@@ -128,7 +128,7 @@ test("idle streams live by their heartbeats, and a silent one ends", async (t) =
   for (const one of [a, b]) {
     await one.until("all streams are up", () => one.streams.in === 2 && one.streams.out === 2);
   }
-  // One byte on the one stream, two of a message on the other.
+  // A heartbeat is one byte on the append stream and a two-byte message on the message stream.
   for (let beats = 1; beats <= 10; beats++) {
     time.advance(5_000 / 3);
     for (const one of [a, b]) {
@@ -146,7 +146,7 @@ test("idle streams live by their heartbeats, and a silent one ends", async (t) =
   await a.until("silence is noticed", () => a.logger.count("i/o timeout") >= 2);
 });
 
-test("Prober asks over two connections every four seconds, and reports the way there", async (t) => {
+test("Prober probes over two connections every four seconds and reports round-trip times", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   let driftMs = 0;
@@ -170,18 +170,18 @@ test("Prober asks over two connections every four seconds, and reports the way t
   time.advance(1_000);
   assert.equal(a.observer.total("round trips b2"), 2, "after five seconds, for each connection");
   assert.equal(a.logger.count("prober"), 0);
-  // Far beyond what the fake round trips make of it.
+  // Far more than the apparent drift that the fake round trips cause.
   driftMs = 30_000;
   for (let i = 0; i < 8; i++) await probe();
-  assert.equal(a.observer.total("round trips b2"), 4, "then every thirty");
+  assert.equal(a.observer.total("round trips b2"), 4, "then every thirty seconds");
   assert.equal(a.logger.count("prober found high clock drift"), 2);
   const connections = new Set(
     peer.requests.filter(({ line }) => line === PROBE).map(({ connection }) => connection),
   );
-  assert.equal(connections.size, 2, "kept from probe to probe");
+  assert.equal(connections.size, 2, "connections are reused between probes");
 });
 
-test("Prober says every five seconds that a peer is not well", async (t) => {
+test("Prober logs an unhealthy peer every five seconds", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const responses = [
@@ -204,7 +204,7 @@ test("Prober says every five seconds that a peer is not well", async (t) => {
   assert.equal(a.observer.total("round trips b2"), 0);
 });
 
-test("Prober says nothing against a peer before its first question has had its time", async (t) => {
+test("Prober does not report a peer as unhealthy before the first probe times out", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const peer = await ScriptedPeer.listen(t, () => null, a);

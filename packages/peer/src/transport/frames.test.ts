@@ -1,4 +1,4 @@
-/** The codecs of both streams, against recorded frames and against each other. */
+/** Tests the codecs of both streams against recorded frames and by round trips. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -23,7 +23,7 @@ import type { FrameDecoder, FrameEncoder } from "./stream-kind.ts";
 const LIMIT = 1 << 20;
 const { MsgApp, MsgHeartbeatResp, MsgProp, MsgReadIndexResp, MsgVote } = raftpb.MessageType;
 
-/** What releases up to 3.6 put into every message. */
+/** The empty snapshot that releases up to 3.6 include in every message. */
 const EMPTY_SNAPSHOT: raftpb.Snapshot = {
   data: null,
   metadata: { confState: raftpb.createConfState(), index: 0, term: 0 },
@@ -53,7 +53,10 @@ function encodeAll(encoder: FrameEncoder, messages: readonly raftpb.Message[]): 
   return new Uint8Array(output.take(output.length));
 }
 
-/** Entries as the input of a decoder has them: Node's Buffers count as different from arrays. */
+/**
+ * Converts Buffers in decoded messages to Uint8Arrays, because deepEqual treats the two as
+ * different.
+ */
 function plain(messages: readonly raftpb.Message[]): raftpb.Message[] {
   return messages.map((one) => ({
     ...one,
@@ -73,7 +76,7 @@ test("MessageDecoder reads the vote of a 3.4 member, and MessageEncoder writes i
   assert.deepEqual(again, VOTE_FRAME);
 });
 
-test("MessageEncoder leaves an absent snapshot out, and the rest reads back", () => {
+test("MessageEncoder omits an absent snapshot, and the message round-trips", () => {
   const vote = message({ type: MsgVote, term: 2, logTerm: 1, index: 3 });
   const bytes = encodeAll(new MessageEncoder(), [vote]);
   assert.ok(bytes.length < VOTE_FRAME.length);
@@ -81,7 +84,7 @@ test("MessageEncoder leaves an absent snapshot out, and the rest reads back", ()
   assert.deepEqual(raftpb.decodeMessage(bytes.subarray(8)), vote);
 });
 
-test("MessageDecoder takes link heartbeats of either form for itself", () => {
+test("MessageDecoder consumes link heartbeats in either encoding", () => {
   const decoder = new MessageDecoder(LIMIT);
   const messages = decodeAll(decoder, LONG_HEARTBEAT_FRAME, SHORT_HEARTBEAT_FRAME, VOTE_FRAME);
   assert.equal(messages.length, 1);
@@ -109,7 +112,7 @@ test("AppendDecoder reads the first append of a 3.4 leader, and AppendEncoder wr
   assert.deepEqual(again, FIRST_APPEND_FRAME);
 });
 
-test("AppendDecoder rebuilds an append from the state of the connection, and AppendEncoder cuts it down", () => {
+test("AppendDecoder rebuilds an append from the connection state, and AppendEncoder writes the compact frame", () => {
   const first = message({ type: MsgApp, term: 2, logTerm: 2, index: 8, commit: 8 });
   const put = message({
     type: MsgApp,
@@ -131,7 +134,7 @@ test("AppendDecoder rebuilds an append from the state of the connection, and App
   assert.deepEqual(plain(decodeAll(appendDecoder(), begin, PUT_FRAME)), [first, put]);
 });
 
-test("AppendEncoder sends a whole message whenever the state does not lead to it", () => {
+test("AppendEncoder sends a full message if it does not continue from the connection state", () => {
   const at = (term: number, logTerm: number, index: number, entriesCount: number) =>
     message({
       type: MsgApp,
@@ -168,11 +171,11 @@ test("AppendEncoder sends a whole message whenever the state does not lead to it
   assert.equal(
     encodeAll(new AppendEncoder(true), [at(3, 3, 5, 0)])[0],
     2,
-    "a connection begins anew",
+    "a new connection starts with a full message",
   );
 });
 
-test("a commit index alone travels in nine bytes, to those who read that", () => {
+test("a commit-only append takes nine bytes if the peer supports commit frames", () => {
   const entries = [entry({ Term: 2, Index: 9 })];
   const first = message({ type: MsgApp, term: 2, logTerm: 2, index: 8, entries });
   const commit = message({ type: MsgApp, term: 2, logTerm: 2, index: 9, commit: 9, reject: true });
@@ -188,14 +191,14 @@ test("a commit index alone travels in nine bytes, to those who read that", () =>
   assert.deepEqual(plain(decodeAll(appendDecoder(), toGo)), [first, responded, next]);
 });
 
-test("AppendDecoder counts link heartbeats, which change nothing", () => {
+test("AppendDecoder counts link heartbeats and otherwise ignores them", () => {
   const decoder = appendDecoder();
   const messages = decodeAll(decoder, hexBytes("00 00"), FIRST_APPEND_FRAME, hexBytes("00"));
   assert.equal(messages.length, 1);
   assert.equal(decoder.heartbeatBytes, 3);
 });
 
-test("the decoders read any sequence of messages from chunks that are cut anywhere", () => {
+test("the decoders read any sequence of messages split at arbitrary chunk boundaries", () => {
   const seed = 20261120;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 60; round++) {
@@ -256,7 +259,7 @@ function cut(bytes: Uint8Array, random: SeededRandom): Uint8Array[] {
   return chunks;
 }
 
-test("the decoders read an entry of 1.2 MB that came in many chunks", () => {
+test("the decoders read a 1.2 MB entry that arrives in many chunks", () => {
   const data = new Uint8Array(1_200_000).fill(7);
   const append = message({
     type: MsgApp,
@@ -281,7 +284,7 @@ test("the decoders read an entry of 1.2 MB that came in many chunks", () => {
   }
 });
 
-test("the decoders refuse what is over the limit before it has arrived", () => {
+test("the decoders reject an oversized frame before its body arrives", () => {
   const over = hexBytes("00 00 00 00 00 10 00 01");
   assert.throws(() => decodeAll(new MessageDecoder(LIMIT), over), FrameError);
   assert.throws(() => decodeAll(appendDecoder(), hexBytes("02"), over), FrameError);
@@ -291,7 +294,7 @@ test("the decoders refuse what is over the limit before it has arrived", () => {
   assert.throws(() => decodeAll(new MessageDecoder(Number.MAX_VALUE), beyond2to53), FrameError);
 });
 
-test("AppendDecoder counts empty entries, so that a huge count of them ends", () => {
+test("AppendDecoder counts empty entries toward the limit, so a huge entry count fails", () => {
   const decoder = appendDecoder();
   const head = hexBytes("01 00 00 01 00 00 00 00 00");
   const empty = new Uint8Array(8 * 1000);
@@ -300,7 +303,7 @@ test("AppendDecoder counts empty entries, so that a huge count of them ends", ()
   }, FrameError);
 });
 
-test("the decoders refuse bytes that are no frames, and keep the messages before them", () => {
+test("the decoders reject invalid frames and keep the preceding messages", () => {
   const messages: raftpb.Message[] = [];
   const bytes = concatBytes([FIRST_APPEND_FRAME, hexBytes("04")]);
   assert.throws(() => appendDecoder().decode(bytes, messages), FrameError);
@@ -311,7 +314,7 @@ test("the decoders refuse bytes that are no frames, and keep the messages before
   assert.throws(() => decodeAll(new MessageDecoder(LIMIT), hugeTerm), DecodeError);
 });
 
-test("the decoders meet any damage with an error of theirs, or with other messages", () => {
+test("the decoders either decode corrupt input or throw their own error types", () => {
   const seed = 7;
   const random = new SeededRandom(seed);
   const whole = [
@@ -338,7 +341,7 @@ test("the decoders meet any damage with an error of theirs, or with other messag
   assert.ok(errors > 500, `${errors} errors`);
 });
 
-test("OutputBuffer frames chunks in place while taken bytes still travel", () => {
+test("OutputBuffer frames chunks in place while earlier bytes are still in flight", () => {
   const output = new OutputBuffer(16);
   output.beginChunk();
   output.reserve(5);

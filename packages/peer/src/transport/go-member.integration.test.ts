@@ -1,9 +1,9 @@
 /**
- * A foreign learner in a Go member's cluster: the transport, a log in memory, and just enough of a
- * follower to acknowledge. It takes a snapshot and appends, stays connected while nothing happens,
- * and is told of its removal. docs/spec/peer-protocol.md 10.
+ * Joins a Go member's cluster as a learner made of the transport, an in-memory log and a minimal
+ * follower that acknowledges entries. The learner receives a snapshot and appends, stays connected
+ * while idle, and is notified of its removal. docs/spec/peer-protocol.md 10.
  *
- * Needs Debian's etcd (3.4) on PATH; skips without it.
+ * Requires Debian's etcd (3.4) on PATH, and is skipped without it.
  */
 
 import assert from "node:assert/strict";
@@ -23,7 +23,10 @@ import { raftMessage, TestMember, type TestMemberOptions } from "../testing/test
 
 const { MsgApp, MsgAppResp, MsgHeartbeat, MsgHeartbeatResp, MsgSnap } = raftpb.MessageType;
 
-/** 3.4 keeps this many entries behind a snapshot; a follower that is further behind needs one. */
+/**
+ * etcd 3.4 retains this many entries before a snapshot. A follower that lags further needs a
+ * snapshot.
+ */
 const CATCH_UP_ENTRIES = 5_000;
 const PUTS = CATCH_UP_ENTRIES + 400;
 const BBOLT_MAGIC = 0xed0cdaed;
@@ -56,7 +59,9 @@ class GoMember {
     });
   }
 
-  /** With TLS on the peer port, certificates required, where `scheme` says so. */
+  /**
+   * Starts etcd. If `scheme` is "https", the peer port uses TLS and requires client certificates.
+   */
   static async start(t: TestContext, scheme: "http" | "https"): Promise<GoMember> {
     const directory = await mkdtemp(join(tmpdir(), "kvorum-peer-"));
     const [certificate, key] = [join(directory, "peer.pem"), join(directory, "peer.key")];
@@ -78,7 +83,8 @@ class GoMember {
         ...["--listen-client-urls", client, "--advertise-client-urls", client],
         ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
         ...["--initial-cluster", `go=${peer}`, "--logger", "zap"],
-        // It steps down where its only follower is silent for that long, and that one does not vote.
+        // The leader steps down if its only follower, which never votes, is unresponsive for this
+        // long.
         ...["--heartbeat-interval", "100", "--election-timeout", "5000"],
         ...(scheme === "https" ? tls : []),
       ],
@@ -124,7 +130,7 @@ class GoMember {
     });
   }
 
-  /** Waits until Go has heard what the learner holds: that is a moment after the learner has it. */
+  /** Promotes the learner, retrying until the Go leader sees that it has caught up. */
   async promote(id: bigint): Promise<void> {
     for (let attempt = 0; ; attempt++) {
       try {
@@ -144,14 +150,17 @@ class GoMember {
   }
 }
 
-/** A follower's log, in memory, and its answers. */
+/** A minimal follower that keeps its log in memory and responds to the leader. */
 class Follower {
   readonly member: TestMember;
   #term = 0;
-  /** The log begins behind this entry. */
+  /** The log starts after this entry. */
   #base = { index: 0, term: 0 };
   #entries: raftpb.Entry[] = [];
-  /** What the entries say. Read once: whoever is busy for five seconds loses its streams. */
+  /**
+   * The entries' data as strings. Decoded only once, because blocking for five seconds would time
+   * out the streams.
+   */
   readonly values: string[] = [];
   heartbeats = 0;
 
@@ -218,7 +227,7 @@ class Follower {
   }
 }
 
-/** Adds a learner to the cluster and starts it. The cluster gives the id, for the URL. */
+/** Adds a learner to the cluster by its URL, and starts it with the ID that the cluster assigns. */
 async function joinAsLearner(
   t: TestContext,
   go: GoMember,
@@ -248,7 +257,7 @@ async function joinAsLearner(
   return { learner, follower, goId };
 }
 
-/** Both members have dialled. */
+/** Waits until the streams in both directions are established. */
 function streamsUp(learner: TestMember): Promise<void> {
   return learner.until("all streams are up", () => {
     const { in: incoming, out } = learner.streams;
@@ -256,7 +265,7 @@ function streamsUp(learner: TestMember): Promise<void> {
   });
 }
 
-test("a learner on HttpTransport lives in a Go member's cluster until it is removed", {
+test("a learner on HttpTransport participates in a Go member's cluster until it is removed", {
   skip,
 }, async (t) => {
   const go = await GoMember.start(t, "http");
@@ -268,7 +277,7 @@ test("a learner on HttpTransport lives in a Go member's cluster until it is remo
   const { learner, follower, goId } = await joinAsLearner(t, go, "http");
   const { id } = learner;
 
-  // The log was compacted beyond the learner: a snapshot first.
+  // The entries that the learner needs were compacted, so it first receives a snapshot.
   await learner.until(
     "the snapshot has come",
     () => learner.receiver.sinks[0]?.outcome === "finished",
@@ -280,11 +289,11 @@ test("a learner on HttpTransport lives in a Go member's cluster until it is remo
   assert.ok(metadata.confState!.learners.includes(id));
   assert.equal(learner.receiver.snapshots[0]!.type, MsgSnap);
 
-  // Until Go has dialled too, answers go by POST, whose queue is short: a burst of appends would be
-  // answered in part and the rest rightly reported as unreachable (pipeline.test.ts).
+  // Until the Go member has dialled too, responses are sent by POST, whose queue is short. A burst
+  // of appends would overflow it, and the peer would be reported as unreachable (pipeline.test.ts).
   await streamsUp(learner);
 
-  // Then appends, one at a time and many at once.
+  // Next come appends, first one alone and then many concurrently.
   await go.put("single", "first-append");
   await learner.until("the append has come", () =>
     follower.values.some((v) => v.includes("first-append")),
@@ -300,8 +309,8 @@ test("a learner on HttpTransport lives in a Go member's cluster until it is remo
   const { in: incoming, out } = learner.streams;
   assert.deepEqual([incoming, out], [2, 2]);
 
-  // The database travels the other way too. The Go member checks and saves it; raft then finds it
-  // out of date.
+  // Send the database back. The Go member validates and saves it, and raft then discards it as
+  // stale.
   learner.transport.sendSnapshot(
     raftMessage({
       ...learner.receiver.snapshots[0]!,
@@ -317,7 +326,7 @@ test("a learner on HttpTransport lives in a Go member's cluster until it is remo
   await learner.until("it was taken", () => learner.receiver.snapshotReports.length > 0);
   assert.deepEqual(learner.receiver.snapshotReports, [`${goId.toString(16)} finish`]);
 
-  // Nothing happens for longer than any read deadline; probes and heartbeats keep everything up.
+  // Stay idle for longer than any read deadline. Probes and heartbeats keep the connections open.
   const beats = follower.heartbeats;
   await new Promise((resolve) => setTimeout(resolve, 9_000));
   assert.ok(follower.heartbeats - beats > 50);
@@ -328,7 +337,8 @@ test("a learner on HttpTransport lives in a Go member's cluster until it is remo
   assert.deepEqual(learner.receiver.unreachable, []);
   assert.ok(learner.transport.activeSinceMs(goId) !== null);
 
-  // As a voter it is half of the quorum: nothing commits without what it acknowledges.
+  // Once promoted, the member is half of the quorum, so nothing commits without its
+  // acknowledgement.
   await go.promote(id);
   await go.put("quorum", "of-two");
   assert.ok(follower.values.some((data) => data.includes("of-two")));
@@ -338,7 +348,7 @@ test("a learner on HttpTransport lives in a Go member's cluster until it is remo
   assert.equal(learner.logger.count("permanently removed"), learner.receiver.removals);
 });
 
-test("a learner on HttpTransport speaks mutual TLS with a Go member, in both directions", {
+test("a learner on HttpTransport uses mutual TLS with a Go member, in both directions", {
   skip,
 }, async (t) => {
   const go = await GoMember.start(t, "https");

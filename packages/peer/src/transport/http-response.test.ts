@@ -1,4 +1,6 @@
-/** Reading answers: bodies of each kind, cut anywhere, and answers that are none. */
+/**
+ * Tests response parsing: each kind of body, arbitrary chunk boundaries, and malformed responses.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -38,7 +40,7 @@ function read(text: string, chunkBytes: number): { events: string[]; reader: Res
   return { events: recorder.events, reader };
 }
 
-test("ResponseReader reads each kind of body, however it is cut", () => {
+test("ResponseReader reads each kind of body at any chunk size", () => {
   const text =
     "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n" +
     "3;name=value\r\nabc\r\n00000002\r\nde\r\nA\r\n0123456789\r\n0\r\nTrailer: x\r\n\r\n" +
@@ -61,20 +63,20 @@ test("ResponseReader reads each kind of body, however it is cut", () => {
   }
 });
 
-test("ResponseReader ends a body without a length with the connection", () => {
+test("ResponseReader reads a body without a length until the connection closes", () => {
   const { events, reader } = read("HTTP/1.0 200 OK\r\n\r\nall of it", 5);
   assert.deepEqual(events, ["head 200"]);
   assert.equal(reader.finish(), true);
   assert.deepEqual(events, ["head 200", "end all of it"]);
 });
 
-test("ResponseReader does not take a cut body for a whole one", () => {
+test("ResponseReader does not treat a truncated body as complete", () => {
   const { events, reader } = read("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nfour", 99);
   assert.equal(reader.finish(), false);
   assert.deepEqual(events, ["head 200 kept"]);
 });
 
-test("ResponseReader meets any damage with its own error, or with another answer", () => {
+test("ResponseReader either parses corrupt input or throws ResponseError", () => {
   const seed = 11;
   const random = new SeededRandom(seed);
   const text = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nabc\r\n0\r\n\r\n";
@@ -93,7 +95,7 @@ test("ResponseReader meets any damage with its own error, or with another answer
   assert.ok(errors > 500, `${errors} errors`);
 });
 
-test("ResponseReader refuses what is no answer, or has no end", () => {
+test("ResponseReader rejects malformed and unbounded responses", () => {
   const chunked = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
   for (const text of [
     "SSH-2.0-x\r\n\r\n",

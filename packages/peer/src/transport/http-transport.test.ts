@@ -1,4 +1,4 @@
-/** Two members over loopback: streams, pipeline, remotes, removal, bounds and the end. */
+/** Tests two members over loopback: streams, pipeline, remotes, removal, limits and shutdown. */
 
 import assert from "node:assert/strict";
 import { connect, createServer as createTcpServer, type Socket } from "node:net";
@@ -28,7 +28,7 @@ async function connected(t: TestContext): Promise<readonly [TestMember, TestMemb
   return [a, b];
 }
 
-/** All four streams of each pair are up. */
+/** Waits until all four streams between each pair of members are established. */
 async function streaming(...members: readonly TestMember[]): Promise<void> {
   for (const one of members) {
     const count = 2 * (members.length - 1);
@@ -73,29 +73,29 @@ test("HttpTransport sends each message through its stream, in order, both ways",
   assert.deepEqual(a.receiver.unreachable, []);
 });
 
-test("HttpTransport hands on all messages of one send in few calls", async (t) => {
+test("HttpTransport batches the delivery of messages from one send()", async (t) => {
   const [a, b] = await connected(t);
   a.transport.send(Array.from({ length: 100 }, (_, i) => vote(A, B, i)));
   await b.until("all have come", () => b.receiver.messages.length === 100);
   assert.equal(b.receiver.batches.length, 1);
 });
 
-test("HttpTransport moves messages by POST while there is no stream", async (t) => {
+test("HttpTransport sends messages by POST while there is no stream", async (t) => {
   const a = await member(t, { id: A });
   const b = await member(t, { id: B });
-  // Only one side knows the other, so that nobody dials streams to it.
+  // Only one side knows the other, so no streams are dialled.
   a.transport.addRemote(B, [b.url]);
   a.transport.send([vote(A, B, 1), append(0, Buffer.from("x"))]);
   await b.until("both have come", () => b.receiver.messages.length === 2);
   const [post] = b.receiver.messages.filter((one) => one.type === MsgApp);
   assert.equal(Buffer.from(post!.entries[0]!.Data!).toString(), "x");
-  // The sender is now known there by its own URL, and can be answered.
+  // The receiver has learned the sender's URL and can now respond.
   b.transport.send([vote(B, A, 5)]);
   await a.until("the answer has come", () => a.receiver.messages.length === 1);
   assert.equal(b.logger.count("added new remote peer"), 1);
 });
 
-test("HttpTransport keeps local and foreign messages and snapshots without a database from raft", async (t) => {
+test("HttpTransport does not deliver local messages, misaddressed messages or snapshots without a database", async (t) => {
   const [a, b] = await connected(t);
   const message = (type: number, fields: Partial<raftpb.Message> = {}) =>
     raftMessage({ type, from: A, to: B, term: 1, ...fields });
@@ -114,7 +114,7 @@ test("HttpTransport keeps local and foreign messages and snapshots without a dat
   );
 });
 
-test("HttpTransport drops what a peer's stream must not carry", async (t) => {
+test("HttpTransport drops messages that are not allowed on a peer's stream", async (t) => {
   const b = await member(t, { id: B });
   const peer = await StreamPeer.listen(t);
   b.transport.addPeer(A, [peer.url]);
@@ -145,7 +145,7 @@ test("HttpTransport drops what a peer's stream must not carry", async (t) => {
   assert.equal(b.observer.total("received 0") > 0, true);
 });
 
-test("HttpTransport closes a stream with bad bytes, says why, and dials again", async (t) => {
+test("HttpTransport closes a stream with invalid data, logs the reason, and redials", async (t) => {
   const b = await member(t, { id: B });
   const peer = await StreamPeer.listen(t);
   b.transport.addPeer(A, [peer.url]);
@@ -158,7 +158,7 @@ test("HttpTransport closes a stream with bad bytes, says why, and dials again", 
   ];
   for (const [kind, bytes, reason] of bad) {
     const stream = await peer.stream(kind);
-    // A good message in front of the bad bytes still counts.
+    // A valid message before the invalid bytes is still delivered.
     const before = b.receiver.messages.length;
     if (kind === "message") stream.write(chunk(frame({ type: MsgVote, from: A, to: B })));
     const closed = new Promise((resolve) => stream.once("close", resolve));
@@ -172,7 +172,7 @@ test("HttpTransport closes a stream with bad bytes, says why, and dials again", 
   await peer.stream("message");
 });
 
-test("HttpTransport reads a stream of a 3.4 member that is cut anywhere", async (t) => {
+test("HttpTransport reads a 3.4 member's stream one byte at a time", async (t) => {
   const b = await member(t, { id: B });
   const peer = await StreamPeer.listen(t);
   b.transport.addPeer(A, [peer.url]);
@@ -188,7 +188,7 @@ test("HttpTransport reads a stream of a 3.4 member that is cut anywhere", async 
   await b.until("both have come", () => b.receiver.messages.length === 2);
 });
 
-test("HttpTransport counts a peer as active from its first stream, and not after a loss", async (t) => {
+test("HttpTransport marks a peer active on its first stream, and inactive when it disconnects", async (t) => {
   const [a, b] = await connected(t);
   const since = a.transport.activeSinceMs(B);
   assert.ok(since !== null && since <= performance.now());
@@ -200,10 +200,10 @@ test("HttpTransport counts a peer as active from its first stream, and not after
   await a.until("raft is told", () => a.receiver.unreachable.includes(B));
 });
 
-test("HttpTransport closes a peer's former stream when it dials another", async (t) => {
+test("HttpTransport closes a peer's previous stream when the peer dials a new one", async (t) => {
   const [a, b] = await connected(t);
   const before = b.streams.in;
-  // The same member once more: its streams take the place of the first ones.
+  // A second instance of the same member, whose streams replace those of the first.
   const twin = await member(t, { id: B });
   twin.transport.addPeer(A, [a.url]);
   await a.until("the former streams are closed", () => a.logger.count("closed TCP") >= 2);
@@ -213,7 +213,7 @@ test("HttpTransport closes a peer's former stream when it dials another", async 
   await streaming(b);
 });
 
-test("HttpTransport finds a peer again that ended and came back at its address", async (t) => {
+test("HttpTransport reconnects to a peer that restarts at the same address", async (t) => {
   const a = await member(t, { id: A });
   const first = await TestMember.start({ id: B });
   TestMember.connect(a, first);
@@ -226,7 +226,7 @@ test("HttpTransport finds a peer again that ended and came back at its address",
   again.transport.addPeer(A, [a.url]);
   await streaming(again);
   await a.until("it is active", () => a.transport.activeSinceMs(B) !== null);
-  // A new connection begins with a whole message: the encoder's state is not carried over.
+  // A new connection starts with a full message, because the encoder's state is not carried over.
   a.transport.send([append(8, Buffer.from("x")), append(9, Buffer.from("y"))]);
   await again.until("both have come", () => again.receiver.messages.length === 2);
   assert.deepEqual(
@@ -238,7 +238,7 @@ test("HttpTransport finds a peer again that ended and came back at its address",
   );
 });
 
-test("HttpTransport goes on to the peer's next URL when one fails", async (t) => {
+test("HttpTransport fails over to the peer's next URL", async (t) => {
   const a = await member(t, { id: A });
   const b = await member(t, { id: B });
   b.transport.addPeer(A, [a.url]);
@@ -252,7 +252,7 @@ test("HttpTransport goes on to the peer's next URL when one fails", async (t) =>
   assert.equal(a.logger.count("ignored an unusable peer URL"), 1);
 });
 
-test("HttpTransport takes other URLs for a known peer", async (t) => {
+test("HttpTransport updates the URLs of a known peer", async (t) => {
   const a = await member(t, { id: A });
   const b = await member(t, { id: B });
   b.transport.addPeer(A, [a.url]);
@@ -263,7 +263,7 @@ test("HttpTransport takes other URLs for a known peer", async (t) => {
   assert.equal(a.logger.count("added remote peer"), 1);
 });
 
-test("HttpTransport keeps dialling a peer that does not know it, until it does", async (t) => {
+test("HttpTransport keeps dialling until the peer knows this member", async (t) => {
   const a = await member(t, { id: A });
   const b = await member(t, { id: B });
   b.transport.addPeer(A, [a.url]);
@@ -284,7 +284,7 @@ test("HttpTransport reports a peer as down when it exits, but not before it firs
   assert.deepEqual(a.receiver.down, [B]);
 });
 
-test("HttpTransport stops dialling for good when a peer answers 410", async (t) => {
+test("HttpTransport stops dialling permanently when a peer responds with 410", async (t) => {
   const [a, b] = await connected(t);
   a.receiver.removed.add(B);
   a.transport.removePeer(B);
@@ -292,7 +292,7 @@ test("HttpTransport stops dialling for good when a peer answers 410", async (t) 
   assert.equal(a.transport.activeSinceMs(B), null);
   assert.equal(b.receiver.removals, 2, "once for each stream");
   assert.equal(b.logger.count("permanently removed from the cluster"), 2);
-  // Messages to it are no longer sent, those of it no longer taken.
+  // Messages to the removed member are no longer sent, and messages from it are rejected.
   a.transport.send([vote(A, B, 1)]);
   b.transport.send([vote(B, A, 2)]);
   await b.until("the POST is refused", () => b.receiver.removals === 3);
@@ -300,7 +300,7 @@ test("HttpTransport stops dialling for good when a peer answers 410", async (t) 
   assert.deepEqual(b.receiver.messages, []);
 });
 
-test("HttpTransport drops and reports what a peer that does not read leaves waiting", async (t) => {
+test("HttpTransport drops and reports queued messages if a peer does not read", async (t) => {
   const streamQueueBytes = 256 * 1024;
   const a = await member(t, { id: A, limits: { streamQueueBytes } });
   const b = await member(t, { id: B });
@@ -326,7 +326,7 @@ test("HttpTransport drops and reports what a peer that does not read leaves wait
   assert.ok(grown < 24 * 1024 * 1024, `${grown} bytes more`);
 });
 
-test("HttpTransport gives a stream up whose bytes have not moved for five seconds", async (t) => {
+test("HttpTransport closes a stream whose writes stall for five seconds", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await member(t, { id: A, clock: time, timers: time });
   const deaf = await StreamPeer.listen(t);
@@ -345,20 +345,24 @@ test("HttpTransport gives a stream up whose bytes have not moved for five second
   assert.ok(a.observer.total("send failures b2") > 0);
 });
 
-test("HttpTransport reports a loss once for each turn, outside of send", async (t) => {
+test("HttpTransport reports dropped messages once per event-loop iteration, outside of send()", async (t) => {
   const a = await member(t, { id: A, limits: { pipelineQueueMessages: 1, pipelineInFlight: 1 } });
   const silent = createTcpServer();
   await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
   t.after(() => silent.close());
   a.transport.addRemote(B, [`http://127.0.0.1:${(silent.address() as { port: number }).port}`]);
   a.transport.send([vote(A, B, 1), vote(A, B, 2), vote(A, B, 3), vote(A, B, 4)]);
-  assert.deepEqual(a.receiver.unreachable, [], "raft is not stepped from within its output");
+  assert.deepEqual(
+    a.receiver.unreachable,
+    [],
+    "raft is not re-entered while its messages are being sent",
+  );
   await new Promise((resolve) => setImmediate(resolve));
   assert.deepEqual(a.receiver.unreachable, [B]);
   assert.equal(a.observer.total("send failures b2"), 2);
 });
 
-test("HttpTransport opens no more remotes than its limit", async (t) => {
+test("HttpTransport limits the number of remotes", async (t) => {
   const a = await member(t, { id: A, limits: { remotes: 3 } });
   for (let id = 1n; id < 9n; id++) a.transport.addRemote(id, ["http://127.0.0.1:1"]);
   assert.equal(a.logger.count("added new remote peer"), 3);
@@ -384,7 +388,7 @@ test("HttpTransport leaves no socket open and reports nothing after stop", async
   assert.equal(connections, 0);
 });
 
-// ---- A peer of bare sockets.
+// ---- A fake peer on raw sockets.
 
 function frame(fields: Partial<raftpb.Message>): Buffer {
   const bytes = raftpb.encodeMessage(raftMessage(fields));
@@ -401,7 +405,7 @@ function chunk(bytes: Uint8Array): Buffer {
   ]);
 }
 
-/** Answers stream requests with an open body, and lets the test write into it. */
+/** Responds to stream requests with an open-ended body that the test can write to. */
 class StreamPeer {
   readonly url: string;
   readonly #streams = new Map<string, Socket>();
@@ -431,14 +435,14 @@ class StreamPeer {
     return peer;
   }
 
-  /** The stream that the other side has dialled, or the next one that it dials. */
+  /** Returns the stream that the member has dialled, or waits for the next one. */
   stream(kind: "message" | "msgapp"): Promise<Socket> {
     const open = this.#streams.get(kind);
     if (open !== undefined) return Promise.resolve(open);
     return new Promise((resolve) => this.#waiting.set(kind, resolve));
   }
 
-  /** A stream in the other direction: this peer dials it at the member. */
+  /** Dials a stream in the opposite direction, from this peer to the member. */
   async dial(to: TestMember, as: bigint, kind: string): Promise<Socket> {
     const socket = connect(to.port, "127.0.0.1");
     this.#sockets.add(socket);
@@ -472,12 +476,12 @@ class StreamPeer {
   }
 }
 
-test("members say which databases they take, and a POST says which one it carries", async (t) => {
+test("members advertise the snapshot format they accept, and a POST declares the format it carries", async (t) => {
   const ids = { takes: 0xa1n, plain: 0xb2n, sender: 0xc3n };
   const takes = await member(t, { id: ids.takes, snapshotFormat: "store-1" });
   const plain = await member(t, { id: ids.plain });
   const sender = await member(t, { id: ids.sender });
-  assert.equal(sender.transport.snapshotFormatOf(ids.takes), null, "nobody has connected yet");
+  assert.equal(sender.transport.snapshotFormatOf(ids.takes), null, "no peer has connected yet");
   TestMember.connect(takes, plain, sender);
   await streaming(takes, plain, sender);
   assert.equal(sender.transport.snapshotFormatOf(ids.takes), "store-1");

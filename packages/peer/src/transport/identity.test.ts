@@ -1,4 +1,4 @@
-/** Ids, versions and URLs in text, good and bad. */
+/** Tests the parsing of valid and invalid IDs, versions and URLs. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -13,7 +13,7 @@ const IDENTITY: Identity = {
   minClusterVersion: "3.0.0",
 };
 
-test("parseId reads what idText writes, and nothing that is no id", () => {
+test("parseId reads what idText writes and rejects invalid IDs", () => {
   for (const id of [0n, 1n, 0xe1d6363c32e62c9fn, 2n ** 64n - 1n]) {
     assert.equal(parseId(idText(id)), id);
   }
@@ -23,7 +23,7 @@ test("parseId reads what idText writes, and nothing that is no id", () => {
   }
 });
 
-test("gateVerdict takes headers that are missing for those of release 2.0", () => {
+test("gateVerdict treats missing version headers as release 2.0", () => {
   assert.equal(
     gateVerdict(IDENTITY, () => undefined),
     "incompatible version",
@@ -35,7 +35,7 @@ test("gateVerdict takes headers that are missing for those of release 2.0", () =
   );
 });
 
-test("speaksStreams holds from release 2.1 on", () => {
+test("speaksStreams is true for release 2.1 and later", () => {
   assert.equal(speaksStreams("2.1.0"), true);
   assert.equal(speaksStreams("9.9.9"), true);
   for (const version of [undefined, "", "2.0.9", "1.9.0"]) {
@@ -71,7 +71,7 @@ test("parsePeerUrl reads addresses of each kind", () => {
   }
 });
 
-test("UrlRotation moves on once for each failure of the URL in use", () => {
+test("UrlRotation advances only when the current URL fails", () => {
   const urls = ["http://a:1", "http://b:1"].map((text) => parsePeerUrl(text)!);
   const rotation = new UrlRotation(urls);
   const [a, b] = urls;

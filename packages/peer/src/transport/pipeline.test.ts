@@ -1,4 +1,4 @@
-/** Messages by POST: connections kept and lost, refusals, bounds. */
+/** Tests sending messages by POST: connection reuse and loss, rejections, and limits. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -21,7 +21,7 @@ function vote(term: number): raftpb.Message {
   return raftMessage({ type: raftpb.MessageType.MsgVote, from: A, to: B, term });
 }
 
-test("Pipeline posts one message each, with all headers, over connections that it keeps", async (t) => {
+test("Pipeline sends one message per POST, with all headers, over keep-alive connections", async (t) => {
   const a = await startMember(t, { id: A });
   const peer = await ScriptedPeer.listen(t, () => NO_CONTENT, a);
   a.transport.addRemote(B, [peer.url]);
@@ -48,7 +48,7 @@ test("Pipeline posts one message each, with all headers, over connections that i
   });
 });
 
-test("Pipeline has four POSTs under way, and the queue behind them", async (t) => {
+test("Pipeline keeps four POSTs in flight and queues further messages", async (t) => {
   const a = await startMember(t, { id: A });
   const open: (() => void)[] = [];
   const peer = await ScriptedPeer.listen(
@@ -75,7 +75,7 @@ test("Pipeline has four POSTs under way, and the queue behind them", async (t) =
   assert.ok(peer.connectionsCount <= 4);
 });
 
-test("a burst to a peer that has not dialled yet is cut to the queue of POSTs; later ones are not", async (t) => {
+test("a burst is limited by the POST queue only until the peer has dialled", async (t) => {
   const a = await startMember(t, { id: A });
   const b = await startMember(t, { id: B });
   const burst = Array.from({ length: 4 + 64 + 32 }, (_, i) => vote(i));
@@ -93,7 +93,7 @@ test("a burst to a peer that has not dialled yet is cut to the queue of POSTs; l
   assert.deepEqual(a.receiver.unreachable, [B]);
 });
 
-test("Pipeline repeats a POST once when a kept connection turns out to be closed", async (t) => {
+test("Pipeline retries a POST once if a keep-alive connection turns out to be closed", async (t) => {
   const a = await startMember(t, { id: A });
   const peer = await ScriptedPeer.listen(
     t,
@@ -118,7 +118,7 @@ test("Pipeline repeats a POST once when a kept connection turns out to be closed
   assert.deepEqual(a.receiver.unreachable, []);
 });
 
-test("Pipeline never repeats a proposal, which may have been taken", async (t) => {
+test("Pipeline never retries a proposal, because it may have been accepted", async (t) => {
   const a = await startMember(t, { id: A });
   const peer = await ScriptedPeer.listen(
     t,
@@ -137,7 +137,7 @@ test("Pipeline never repeats a proposal, which may have been taken", async (t) =
   assert.equal(peer.requests.length, 2);
 });
 
-test("Pipeline reports what is refused or not answered, and goes on", async (t) => {
+test("Pipeline reports rejected and timed-out POSTs, and continues", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const responses: (string | null)[] = [
@@ -169,7 +169,7 @@ test("Pipeline reports what is refused or not answered, and goes on", async (t) 
   assert.equal(a.receiver.removals, 0);
 });
 
-test("Pipeline tells the member that it was removed when a POST gets 403", async (t) => {
+test("Pipeline notifies the member of its removal when a POST gets 403", async (t) => {
   const a = await startMember(t, { id: A });
   const peer = await ScriptedPeer.listen(t, () => plainResponse(403, "{}"), a);
   a.transport.addRemote(B, [peer.url]);
@@ -177,7 +177,7 @@ test("Pipeline tells the member that it was removed when a POST gets 403", async
   await a.until("it knows", () => a.receiver.removals === 1);
 });
 
-test("a peer is active after a POST that succeeded, inactive after one that failed", async (t) => {
+test("a peer is active after a successful POST and inactive after a failed one", async (t) => {
   const a = await startMember(t, { id: A });
   let status = 204;
   const peer = await ScriptedPeer.listen(
@@ -191,7 +191,7 @@ test("a peer is active after a POST that succeeded, inactive after one that fail
   a.transport.addPeer(B, [peer.url]);
   a.transport.send([vote(1)]);
   await a.until("it was active", () => a.observer.events.includes("active b2 true"));
-  // The streams are still refused, which counts as a failure to dial.
+  // The streams are still rejected, which is treated as a dial failure.
   await a.until("it is not", () => a.transport.activeSinceMs(B) === null);
   status = 500;
   a.transport.send([vote(2)]);

@@ -1,4 +1,7 @@
-/** What a member answers on the raft paths, byte for byte where Go members compare texts. */
+/**
+ * Tests the responses on the raft paths. Messages that Go members compare are checked byte for
+ * byte.
+ */
 
 import assert from "node:assert/strict";
 import { request as httpRequest, type IncomingHttpHeaders } from "node:http";
@@ -69,7 +72,7 @@ function post(message: Partial<raftpb.Message>): Request {
   return { body: raftpb.encodeMessage(raftMessage({ from: PEER, to: LOCAL, ...message })) };
 }
 
-test("the raft paths refuse other versions and clusters before anything else", async (t) => {
+test("the raft paths reject incompatible versions and other clusters first", async (t) => {
   const member = await start(t);
   const unversioned = { "X-Server-Version": "", "X-Min-Cluster-Version": "" };
   const cases: readonly (readonly [{ readonly [name: string]: string }, string])[] = [
@@ -95,7 +98,7 @@ test("the raft paths refuse other versions and clusters before anything else", a
   assert.match(bare, /^HTTP\/1\.1 412 .*incompatible version\n/s);
 });
 
-test("the raft paths take members of any release that shares a cluster version", async (t) => {
+test("the raft paths accept members of any release that shares a cluster version", async (t) => {
   const member = await start(t);
   for (const headers of [
     { "X-Server-Version": "3.0.0", "X-Min-Cluster-Version": "3.0.0" },
@@ -107,7 +110,7 @@ test("the raft paths take members of any release that shares a cluster version",
   }
 });
 
-test("the raft paths refuse other methods with what is allowed", async (t) => {
+test("the raft paths reject other methods with 405 and an Allow header", async (t) => {
   const member = await start(t);
   for (const [path, method, allowed] of [
     ["/raft", "GET", "POST"],
@@ -120,7 +123,7 @@ test("the raft paths refuse other methods with what is allowed", async (t) => {
   }
 });
 
-test("the handler leaves other paths alone", async (t) => {
+test("the handler ignores other paths", async (t) => {
   const member = await start(t);
   for (const path of ["/", "/members", "/raft/", "/raft/other", "/raftx"]) {
     assert.equal((await ask(member, path)).status, 404);
@@ -128,7 +131,7 @@ test("the handler leaves other paths alone", async (t) => {
   assert.equal(member.unhandled, 5);
 });
 
-test("a stream is refused with the status and text that Go members act on", async (t) => {
+test("a stream is rejected with the status and message that Go members expect", async (t) => {
   const member = await start(t);
   member.receiver.removed.add(0x66n);
   member.transport.addPeer(PEER, ["http://127.0.0.1:1"]);
@@ -154,7 +157,7 @@ test("a stream is refused with the status and text that Go members act on", asyn
   }
 });
 
-test("an unknown sender's URLs are remembered, a removed one's are not", async (t) => {
+test("the URLs of an unknown sender are remembered, unless it was removed", async (t) => {
   const member = await start(t);
   member.receiver.removed.add(0x66n);
   const headers = { "X-PeerURLs": "http://127.0.0.1:1,http://127.0.0.1:2" };
@@ -171,7 +174,7 @@ test("an unknown sender's URLs are remembered, a removed one's are not", async (
   assert.equal(member.logger.count("added new remote peer"), 2);
 });
 
-test("a stream's head is written at once, as Go members write it", async (t) => {
+test("a stream's response headers are sent immediately and match those of Go members", async (t) => {
   const member = await start(t);
   member.transport.addPeer(PEER, ["http://127.0.0.1:1"]);
   const head = await rawResponse(
@@ -184,7 +187,7 @@ test("a stream's head is written at once, as Go members write it", async (t) => 
   );
 });
 
-test("POST /raft hands the message to raft and answers 204 with nothing", async (t) => {
+test("POST /raft passes the message to raft and responds with an empty 204", async (t) => {
   const member = await start(t);
   const response = await ask(member, "/raft", post({ type: MsgVote, term: 7 }));
   assert.deepEqual([response.status, response.text], [204, ""]);
@@ -194,7 +197,7 @@ test("POST /raft hands the message to raft and answers 204 with nothing", async 
   ]);
 });
 
-test("POST /raft takes a large message that came in parts", async (t) => {
+test("POST /raft accepts a large message that arrives in chunks", async (t) => {
   const member = await start(t);
   const entries = [{ Term: 0, Index: 0, Type: 0, Data: Buffer.alloc(1_300_000, 5) }];
   const response = await ask(member, "/raft", post({ type: MsgProp, entries }));
@@ -202,7 +205,7 @@ test("POST /raft takes a large message that came in parts", async (t) => {
   assert.equal(member.receiver.messages[0]!.entries[0]!.Data!.length, 1_300_000);
 });
 
-test("POST /raft refuses what raft must not get, without stopping the sender", async (t) => {
+test("POST /raft rejects invalid messages without stopping the sender", async (t) => {
   const member = await start(t, { limits: { messageBytes: 1000 } });
   member.receiver.removed.add(0x66n);
   const cases: readonly (readonly [Request, number, string])[] = [
@@ -222,14 +225,14 @@ test("POST /raft refuses what raft must not get, without stopping the sender", a
   assert.equal(member.observer.total("receive failures host"), 2);
 });
 
-test("POST /raft names no more than some failing senders in metrics", async (t) => {
+test("POST /raft limits the number of failing senders labelled in metrics", async (t) => {
   const member = await start(t);
   for (let i = 0; i < 70; i++) await ask(member, "/raft", { body: Buffer.from("garbage") });
   assert.equal(member.observer.total("receive failures host"), 64);
   assert.equal(member.observer.total("receive failures other"), 6);
 });
 
-test("GET /raft/probing tells the time", async (t) => {
+test("GET /raft/probing returns the current time", async (t) => {
   const clock = new FakeTime({ isSoonReal: true });
   clock.wallStartMs = Date.UTC(2026, 10, 20, 9, 25, 11, 267);
   const member = await start(t, { clock });
@@ -256,7 +259,7 @@ function snapshotBody(message: Partial<raftpb.Message>, database: Uint8Array): B
   return Buffer.concat([length, bytes, database]);
 }
 
-test("POST /raft/snapshot hands over message and database, and answers when they are safe", async (t) => {
+test("POST /raft/snapshot delivers the message and database, and responds once they are durable", async (t) => {
   const member = await start(t);
   member.transport.addRemote(PEER, ["http://127.0.0.1:1"]);
   const database = Buffer.alloc(3_000_000, 9);
@@ -275,7 +278,7 @@ test("POST /raft/snapshot hands over message and database, and answers when they
   ]);
 });
 
-test("POST /raft/snapshot refuses a body that is no snapshot for this member", async (t) => {
+test("POST /raft/snapshot rejects a body that is not a valid snapshot for this member", async (t) => {
   const member = await start(t, { limits: { snapshotMessageBytes: 1000 } });
   member.receiver.removed.add(0x66n);
   const whole = snapshotBody({}, Buffer.alloc(0));
@@ -309,7 +312,7 @@ test("POST /raft/snapshot refuses a body that is no snapshot for this member", a
   );
 });
 
-test("POST /raft/snapshot passes on why a snapshot was not taken", async (t) => {
+test("POST /raft/snapshot reports why a snapshot was not accepted", async (t) => {
   const member = await start(t);
   const body = snapshotBody({}, Buffer.alloc(100));
   member.receiver.onSnapshot = () => {
@@ -327,7 +330,7 @@ test("POST /raft/snapshot passes on why a snapshot was not taken", async (t) => 
   assert.deepEqual([early.status, disk.status, late.status], [500, 500, 500]);
 });
 
-test("POST /raft/snapshot leaves nothing behind when the body breaks off", async (t) => {
+test("POST /raft/snapshot cleans up if the body is truncated", async (t) => {
   const member = await start(t);
   member.transport.addRemote(PEER, ["http://127.0.0.1:1"]);
   const body = snapshotBody({}, Buffer.alloc(1000));
@@ -348,7 +351,7 @@ test("POST /raft/snapshot leaves nothing behind when the body breaks off", async
   ]);
 });
 
-test("POST /raft/snapshot gives a body up that stands still, and one that stop cuts", async (t) => {
+test("POST /raft/snapshot aborts the transfer if the body stalls or the transport stops", async (t) => {
   const member = await start(t, { limits: { snapshotStalledMs: 50 }, timers: realTimers });
   const begin = () => {
     const body = snapshotBody({}, Buffer.alloc(1000));
@@ -369,7 +372,7 @@ test("POST /raft/snapshot gives a body up that stands still, and one that stop c
   assert.equal(member.receiver.sinks[1]!.outcome, "aborted");
 });
 
-test("the raft paths refuse everything once the transport has stopped", async (t) => {
+test("the raft paths reject all requests once the transport has stopped", async (t) => {
   const member = await start(t);
   await member.transport.stop();
   for (const [path, request] of [
@@ -389,7 +392,7 @@ function lines(headers: { readonly [name: string]: string }): string {
     .join("");
 }
 
-/** The first bytes of the answer to raw ones. */
+/** Sends a raw request and returns the first chunk of the response. */
 function rawResponse(member: TestMember, request: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = connect(member.port, "127.0.0.1");

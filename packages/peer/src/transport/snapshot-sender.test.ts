@@ -1,4 +1,4 @@
-/** Snapshots on their way out: the whole body, its end, and every way in which it does not end well. */
+/** Tests outgoing snapshots: complete transfers and each kind of failure. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -60,7 +60,7 @@ function snapshot(): raftpb.Message {
   });
 }
 
-test("a snapshot goes from member to member whole, and raft is told on both sides", async (t) => {
+test("a snapshot is transferred intact, and raft is notified on both sides", async (t) => {
   const a = await startMember(t, { id: A });
   const b = await startMember(t, { id: B });
   a.transport.addRemote(B, [b.url]);
@@ -84,7 +84,7 @@ test("a snapshot goes from member to member whole, and raft is told on both side
   assert.ok(a.observer.total("sent b2") >= 5_000_000);
 });
 
-test("a snapshot that is refused, cut or not readable fails, and its body is closed once", async (t) => {
+test("a rejected, interrupted or unreadable snapshot fails, and its body is closed once", async (t) => {
   const a = await startMember(t, { id: A });
   let response: string | "close" = "";
   const peer = await ScriptedPeer.listen(
@@ -117,7 +117,7 @@ test("a snapshot that is refused, cut or not readable fails, and its body is clo
   }
 });
 
-test("a refused snapshot is not read to its end", async (t) => {
+test("the sender stops reading a rejected snapshot", async (t) => {
   const a = await startMember(t, { id: A });
   const peer = await ScriptedPeer.listen(t, () => plainResponse(500, "no"), a);
   a.transport.addRemote(B, [peer.url]);
@@ -127,12 +127,16 @@ test("a refused snapshot is not read to its end", async (t) => {
   assert.ok(database.reads < 400, `${database.reads} reads`);
 });
 
-test("a snapshot to nobody fails at once", async (t) => {
+test("a snapshot for an unknown peer fails immediately", async (t) => {
   const a = await startMember(t, { id: A });
   const database = new Database(10);
   a.transport.sendSnapshot(snapshot(), database);
   assert.equal(database.closes, 1);
-  assert.deepEqual(a.receiver.snapshotReports, [], "raft is not stepped from within its output");
+  assert.deepEqual(
+    a.receiver.snapshotReports,
+    [],
+    "raft is not re-entered while its messages are being sent",
+  );
   await a.until("raft is told", () => a.receiver.snapshotReports.length === 1);
   assert.deepEqual(a.receiver.snapshotReports, ["b2 failure"]);
   a.transport.addRemote(B, ["nonsense"]);
@@ -140,7 +144,7 @@ test("a snapshot to nobody fails at once", async (t) => {
   await a.until("raft is told again", () => a.receiver.snapshotReports.length === 2);
 });
 
-test("a snapshot that stands still is given up after its deadline, not before", async (t) => {
+test("a stalled snapshot is aborted at its deadline, not before", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const peer = await ScriptedPeer.listen(
@@ -155,7 +159,7 @@ test("a snapshot that stands still is given up after its deadline, not before", 
   const database = new Database(64 * 1024 * 1024);
   a.transport.sendSnapshot(snapshot(), database);
   await a.until("it has begun", () => peer.requests.length === 1);
-  // It goes on until all buffers between are full.
+  // The transfer continues until all socket buffers are full.
   for (let reads = -1; reads < database.reads; ) {
     reads = database.reads;
     for (let i = 0; i < 50; i++) await turn();
@@ -169,7 +173,7 @@ test("a snapshot that stands still is given up after its deadline, not before", 
   assert.ok(database.reads * 128 * 1024 < database.sizeBytes);
 });
 
-test("a receiver may take its time to check a snapshot", async (t) => {
+test("the sender does not time out while the receiver validates a snapshot", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, clock: time, timers: time });
   const b = await startMember(t, { id: B });
@@ -189,7 +193,7 @@ test("a receiver may take its time to check a snapshot", async (t) => {
   assert.deepEqual(a.receiver.snapshotReports, ["b2 finish"]);
 });
 
-test("a peer that is dropped takes its snapshots along, unreported", async (t) => {
+test("dropping a peer aborts its snapshots without reporting them to raft", async (t) => {
   const a = await startMember(t, { id: A });
   const peer = await ScriptedPeer.listen(t, () => null, a);
   for (const drop of [() => a.transport.removePeer(B), () => a.transport.stop()]) {
@@ -204,7 +208,7 @@ test("a peer that is dropped takes its snapshots along, unreported", async (t) =
   }
 });
 
-test("a snapshot that was taken makes a peer active", async (t) => {
+test("an accepted snapshot marks the peer active", async (t) => {
   const a = await startMember(t, { id: A });
   const peer = await ScriptedPeer.listen(
     t,

@@ -19,7 +19,7 @@ async function connection(context: TestContext) {
   return { socket, reader, chunks, writer: new DirectWriter(socket) };
 }
 
-test("chunks of any length stay as they were read", () => {
+test("chunks of any length are not overwritten by later reads", () => {
   const chunks: Uint8Array[] = [];
   const onread = chunksTo((chunk) => chunks.push(chunk));
   const buffer = onread.buffer as Uint8Array;
@@ -31,7 +31,7 @@ test("chunks of any length stay as they were read", () => {
   );
 });
 
-test("what the kernel does not take goes through the stream, and nothing overtakes it", async (context) => {
+test("bytes that the kernel does not accept go through the stream, and later writes stay in order", async (context) => {
   const { socket, reader, chunks, writer } = await connection(context);
   const block = Buffer.alloc(100_000, "abcdefg");
   const sent: Uint8Array[] = [];
@@ -49,12 +49,12 @@ test("what the kernel does not take goes through the stream, and nothing overtak
   assert.ok(Buffer.concat(chunks).equals(Buffer.concat([...sent, Buffer.from("the rest")])));
 });
 
-test("nothing is written past TLS, or to the descriptor that a closed socket had", async (context) => {
+test("DirectWriter never bypasses TLS or writes to a closed socket's descriptor", async (context) => {
   const { socket, writer } = await connection(context);
   const bytes = Buffer.from("secret");
   assert.equal(new DirectWriter(Object.assign(socket, { encrypted: true })).write(bytes, 0, 6), 0);
   socket.destroy();
-  // Takes the descriptors that are free.
+  // A new connection reuses the freed file descriptors.
   await connection(context);
   assert.equal(writer.write(bytes, 0, 6), 0);
 });

@@ -8,7 +8,7 @@ import { transportLimits } from "../limits.ts";
 import { StreamWriter } from "./stream-writer.ts";
 import type { TransportContext } from "./transport-context.ts";
 
-/** Takes one write at a time, until `drain`. */
+/** A fake socket that keeps each write pending until `drain` is called. */
 class BusySocket extends EventEmitter {
   writableLength = 0;
   #ended: (() => void) | null = null;
@@ -27,7 +27,7 @@ class BusySocket extends EventEmitter {
   setTimeout(): void {}
 }
 
-test("a stream that is always busy drops nothing while few messages wait", () => {
+test("a constantly busy stream drops nothing while its queue is short", () => {
   const time = new FakeTime();
   const limits = transportLimits({});
   const context = { clock: time, timers: time, limits, track: () => {} };

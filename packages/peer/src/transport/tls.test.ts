@@ -1,4 +1,4 @@
-/** Members that speak TLS with each other, both ends with a certificate. */
+/** Tests members that connect with mutual TLS. */
 
 import assert from "node:assert/strict";
 import { createServer } from "node:https";
@@ -40,13 +40,13 @@ async function tlsMember(
   return { member, protocols };
 }
 
-test("HttpTransport speaks TLS with options asked for anew for each connection", async (t) => {
+test("HttpTransport re-reads its TLS options for each connection", async (t) => {
   let askedCount = 0;
   const tls = () => {
     askedCount++;
     return MUTUAL;
   };
-  // No probe and no second attempt, however long the handshakes take.
+  // Fake time prevents probes and retries, however long the handshakes take.
   const fake = new FakeTime({ isSoonReal: true });
   const time = { clock: fake, timers: fake };
   const { member: a, protocols } = await tlsMember(t, A, tls, time);
@@ -78,7 +78,7 @@ test("HttpTransport speaks TLS with options asked for anew for each connection",
   assert.equal(askedCount, 3);
 });
 
-test("HttpTransport keeps trying while certificates are missing, unreadable or refused", async (t) => {
+test("HttpTransport keeps retrying while certificates are missing, unreadable or rejected", async (t) => {
   const { member: b } = await tlsMember(t, B, () => MUTUAL);
   b.transport.addPeer(A, ["https://127.0.0.1:1"]);
   const cases: readonly (readonly [(() => TlsSettings) | null, RegExp])[] = [
@@ -102,7 +102,7 @@ test("HttpTransport keeps trying while certificates are missing, unreadable or r
   }
 });
 
-test("a handshake has ten seconds, whatever the time to connect", async (t) => {
+test("the TLS handshake timeout is ten seconds, regardless of the connect timeout", async (t) => {
   const time = new FakeTime({ isSoonReal: true });
   const a = await startMember(t, { id: A, tls: () => MUTUAL, clock: time, timers: time });
   const greeted = new Set<Socket>();

@@ -5,7 +5,7 @@ import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import type { ProxyProcess } from "./process-port.ts";
 import { run } from "./run.ts";
 
-/** Exit code and stderr of a proxy whose port is taken. */
+/** Starts a proxy whose port is in use, and returns its exit code and stderr. */
 async function start(...flags: readonly string[]): Promise<readonly [number, string]> {
   let errors = "";
   const process: ProxyProcess = {
@@ -28,7 +28,7 @@ async function start(...flags: readonly string[]): Promise<readonly [number, str
   return [code, errors];
 }
 
-test("a gRPC proxy shows the cluster no certificate that names a user", {
+test("a gRPC proxy never presents a certificate that names a user to the cluster", {
   skip: skipWithout("openssl"),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "proxy-certificate" });

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { silentLog } from "../testing/running-proxy.ts";
 import { parseRemote, Remotes } from "./remotes.ts";
 
-test("members that were left out are tried for a connection that no other one takes", () => {
+test("deactivated members are tried only after all active ones", () => {
   const [a, b, c] = ["a:1", "b:1", "c:1"].map(parseRemote);
   const remotes = new Remotes([a!, b!, c!], silentLog);
   remotes.deactivate(b!, new Error("connection refused"));

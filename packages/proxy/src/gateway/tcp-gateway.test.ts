@@ -7,7 +7,7 @@ import { silentLog } from "../testing/running-proxy.ts";
 import { parseRemote, Remotes } from "./remotes.ts";
 import { TcpGateway } from "./tcp-gateway.ts";
 
-test("TcpGateway has the system look after both sides of a silent connection", async (t) => {
+test("TcpGateway enables TCP keepalive on both sides of a connection", async (t) => {
   const member = createServer((socket) => socket.end("hello"));
   member.listen(0, "127.0.0.1");
   await once(member, "listening");

@@ -8,7 +8,7 @@ import { GrpcRoutes, Http2Server } from "@kvorum/http2";
 import { etcdserverpb as pb } from "@kvorum/proto";
 import { connect, startProxy } from "../testing/running-proxy.ts";
 
-test("an ordered proxy keeps no answer that is older than what it has shown", async () => {
+test("an ordered proxy does not serve a cached response older than one it has already returned", async () => {
   let revision = 5;
   const routes = new GrpcRoutes();
   routes.unary("/etcdserverpb.KV/Range", (_message, call) =>
@@ -36,7 +36,7 @@ test("an ordered proxy keeps no answer that is older than what it has shown", as
   }
 });
 
-test("a kept answer goes with the lease of its keys, and with changed rights", async () => {
+test("a lease revocation or an auth change invalidates cached responses", async () => {
   let revision = 5;
   const routes = new GrpcRoutes();
   routes.unary("/etcdserverpb.KV/Range", (_message, call) =>
@@ -60,12 +60,12 @@ test("a kept answer goes with the lease of its keys, and with changed rights", a
     assert.equal(await read(), 5);
     revision = 6;
     await client.unary(lease.grant, { TTL: 5 });
-    assert.equal(await read(), 5, "nothing has changed for the proxy");
+    assert.equal(await read(), 5, "a lease grant does not invalidate the cache");
     await client.unary(lease.revoke, { ID: 1n });
     assert.equal(await read(), 6);
     revision = 7;
     await assert.rejects(client.unary(auth.enable, {}), /lost/);
-    assert.equal(await read(), 7, "it may have happened");
+    assert.equal(await read(), 7, "the failed request may have been applied");
   } finally {
     client.close();
     await proxy.close();

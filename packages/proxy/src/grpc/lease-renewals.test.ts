@@ -5,7 +5,7 @@ import { FakeTime } from "@kvorum/base/testing";
 import { type Client, ClientError } from "@kvorum/client";
 import { LeaseRenewals } from "./lease-renewals.ts";
 
-/** Long enough for a stream to end, and for others after it if they came at once. */
+/** Waits long enough for a stream to close, and for any immediate retries to run. */
 async function settle(): Promise<void> {
   for (let i = 0; i < 10; i++) await setImmediate();
 }
@@ -25,7 +25,7 @@ function renewalsOver(next: () => Promise<unknown>) {
   return { renewals, time, streamsCount: () => streamsCount };
 }
 
-test("renewals that a cluster refuses are sent again after a pause, and not when nobody waits", async () => {
+test("rejected renewals are retried after a delay, but only while a caller is waiting", async () => {
   const rejection = {
     status: 14,
     description: "no",
@@ -47,7 +47,7 @@ test("renewals that a cluster refuses are sent again after a pause, and not when
   assert.equal(streamsCount(), 2);
 });
 
-test("streams of renewals that end at once are as rare, however many clients wait", async () => {
+test("renewal streams that close immediately are reopened with the same delay, however many clients wait", async () => {
   const { renewals, time, streamsCount } = renewalsOver(async () => ({ done: true }));
   const ends: Promise<void>[] = [];
   for (let id = 1n; id <= 5n; id++) {

@@ -14,17 +14,21 @@ function sentRange(request: Init<pb.RangeRequest>): readonly string[] {
   return [bytesToUtf8(sent.key), bytesToUtf8(sent.rangeEnd)];
 }
 
-test("ranges stay inside of the namespace", () => {
+test("ranges stay inside the namespace", () => {
   assert.deepEqual(sentRange({ key: key("a") }), ["p/a", ""]);
   assert.deepEqual(sentRange({ key: key("a"), rangeEnd: key("b") }), ["p/a", "p/b"]);
   assert.deepEqual(sentRange({ key: ALL, rangeEnd: ALL }), ["p/\0", "p0"]);
-  assert.deepEqual(sentRange({ key: new Uint8Array(0) }), ["", ""], "the cluster refuses it");
+  assert.deepEqual(
+    sentRange({ key: new Uint8Array(0) }),
+    ["", ""],
+    "the cluster rejects an empty key",
+  );
   const last = new Namespace(Uint8Array.of(0x61, 0xff));
   assert.deepEqual([...last.addToEnd(ALL)], [0x62]);
   assert.deepEqual([...new Namespace(Uint8Array.of(0xff)).addToEnd(ALL)], [0]);
 });
 
-test("transactions are changed all through, and their answers back", () => {
+test("nested transactions are prefixed recursively, and the prefix is stripped from responses", () => {
   const { request, answer } = passages.get("/etcdserverpb.KV/Txn")!;
   const inner = { success: [{ requestPut: { key: key("in"), value: key("1") } }] };
   const sent = pb.decodeTxnRequest(
@@ -55,7 +59,7 @@ test("transactions are changed all through, and their answers back", () => {
   assert.equal(bytesToUtf8(nested.responsePut!.prevKv!.key), "in");
 });
 
-test("an empty key stays one, so that the cluster refuses it", () => {
+test("an empty key is not prefixed, so that the cluster rejects it", () => {
   const empty = new Uint8Array(0);
   const put = passages.get("/etcdserverpb.KV/Put")!;
   assert.deepEqual(pb.decodePutRequest(put.request(pb.encodePutRequest({}))).key, empty);
@@ -69,7 +73,7 @@ test("an empty key stays one, so that the cluster refuses it", () => {
   assert.deepEqual(v3lockpb.decodeUnlockRequest(unlocked).key, empty);
 });
 
-test("a lease shows the keys of the namespace only", () => {
+test("a lease lists only the keys in the namespace", () => {
   const { answer } = passages.get("/etcdserverpb.Lease/LeaseTimeToLive")!;
   const keys = ["p/a", "secret", "p", "p/"].map(key);
   const shown = pb.decodeLeaseTimeToLiveResponse(

@@ -21,7 +21,7 @@ function cacheWith(...ranges: readonly (readonly [string, string?])[]): {
   return { cache, time };
 }
 
-test("a write drops the answers that it touches, and no others", () => {
+test("a write invalidates only the responses whose ranges it overlaps", () => {
   const { cache } = cacheWith(["a"], ["b"], ["a0", "c"], ["x", "\0"]);
   cache.invalidate(range("b"));
   assert.deepEqual(
@@ -33,7 +33,7 @@ test("a write drops the answers that it touches, and no others", () => {
   assert.deepEqual([cache.hitsCount, cache.missesCount], [2, 3]);
 });
 
-test("an answer that was read while its key was written is not kept", () => {
+test("a response is not cached if its key was written during the read", () => {
   const { cache } = cacheWith();
   const [touched, other] = [cache.begin("a", range("a")), cache.begin("b", range("b"))];
   cache.invalidate(range("a"));
@@ -43,7 +43,7 @@ test("an answer that was read while its key was written is not kept", () => {
   assert.equal(cache.get("b"), ANSWER);
 });
 
-test("answers age, and the one that nobody asks for makes room", () => {
+test("responses expire, and the least recently used one is evicted", () => {
   const { cache, time } = cacheWith(["old"], ["used"]);
   assert.equal(cache.get("used"), ANSWER);
   for (let i = 0; i < MAX_CACHED_RANGES - 1; i++) {

@@ -8,7 +8,7 @@ import { connect, silentLog } from "../testing/running-proxy.ts";
 import { Namespace } from "./namespace.ts";
 import { Registration } from "./registration.ts";
 
-test("a proxy that may not register gives its lease back", async () => {
+test("a proxy revokes its lease if registration is denied", async () => {
   const routes = new GrpcRoutes();
   routes.unary("/etcdserverpb.Lease/LeaseGrant", (_message, call) =>
     call.respond(pb.encodeLeaseGrantResponse({ ID: 7n, TTL: 60 })),
@@ -40,7 +40,7 @@ test("a proxy that may not register gives its lease back", async () => {
   const held = registration.hold({ name: "here", clientUrl: "proxy:1" }, 60);
   try {
     assert.equal(await revoked, 7n);
-    assert.equal(key, "n/proxies/proxy:1", "as etcd's proxies have it");
+    assert.equal(key, "n/proxies/proxy:1", "the same key as etcd's proxies use");
   } finally {
     await registration.close();
     client.close();

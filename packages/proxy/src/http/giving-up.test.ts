@@ -1,4 +1,4 @@
-/** What says nothing about whether a member is there: a client that gives up, a refused tunnel. */
+/** Tests that a client disconnect or a rejected tunnel does not mark a member as failed. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -18,14 +18,14 @@ async function listening(t: TestContext, server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** One member, and how often it was passed over. */
+/** Returns endpoints with a single member, and records each time it is marked as failed. */
 function endpointsOf(url: string): { endpoints: MemberEndpoints; failed: string[] } {
   const failed: string[] = [];
   const endpoints = { available: () => [url], fail: (one: string) => failed.push(one) };
   return { endpoints: endpoints as unknown as MemberEndpoints, failed };
 }
 
-/** A member that takes connections and says nothing. */
+/** Starts a member that accepts connections but never responds. */
 async function silentMember(t: TestContext): Promise<{ port: number; taken: Promise<Socket> }> {
   const server = createServer();
   const taken = once(server, "connection").then(([socket]) => socket as Socket);
@@ -35,7 +35,7 @@ async function silentMember(t: TestContext): Promise<{ port: number; taken: Prom
 const noTls: MemberTls = { settings: {}, user: "", anonymous: {} };
 const tls = () => noTls;
 
-test("HttpForwarding keeps a member whose answer a client does not wait for", async (t) => {
+test("HttpForwarding does not mark a member as failed if the client disconnects before the response", async (t) => {
   const member = await silentMember(t);
   const { endpoints, failed } = endpointsOf(`http://127.0.0.1:${member.port}`);
   const forwarding = new HttpForwarding({
@@ -51,14 +51,14 @@ test("HttpForwarding keeps a member whose answer a client does not wait for", as
   });
   const client = get(`http://127.0.0.1:${await listening(t, listeners)}/v2/keys/a`);
   client.on("error", () => {});
-  // The request has come, so the member is known to be there.
+  // The request has arrived, so the member is known to be reachable.
   await once(await member.taken, "data");
   client.destroy();
   await handled;
   assert.deepEqual(failed, []);
 });
 
-test("GrpcTunnel keeps a member that a client does not wait for", async (t) => {
+test("GrpcTunnel does not mark a member as failed if the client disconnects", async (t) => {
   const member = await silentMember(t);
   const { endpoints, failed } = endpointsOf(`https://127.0.0.1:${member.port}`);
   const tunnel = new GrpcTunnel({ endpoints, tls: () => ({}), dialTimeoutMs: 0 });
@@ -69,8 +69,8 @@ test("GrpcTunnel keeps a member that a client does not wait for", async (t) => {
   const listeners = createServer((socket) => {
     socket.on("error", () => {});
     tunnel.accept(socket, null);
-    // Once its connection to the member has closed too, the tunnel has judged the member, and ends
-    // the client's again.
+    // When the member connection closes too, the tunnel decides whether the member failed, and then
+    // destroys the client socket again.
     socket.on("close", () => t.mock.method(socket, "destroy", () => done()));
   });
   const client = connect(await listening(t, listeners), "127.0.0.1");
@@ -82,7 +82,7 @@ test("GrpcTunnel keeps a member that a client does not wait for", async (t) => {
   assert.deepEqual(failed, []);
 });
 
-test("GrpcTunnel keeps a member that refuses it for want of a certificate", async (t) => {
+test("GrpcTunnel does not mark a member as failed if it rejects the handshake for a missing certificate", async (t) => {
   const fatalHandshakeFailure = Buffer.from([21, 3, 3, 0, 2, 2, 40]);
   const member = createServer((socket) => {
     socket.once("data", () => socket.end(fatalHandshakeFailure));

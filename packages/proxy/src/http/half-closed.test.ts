@@ -6,14 +6,14 @@ import { text } from "node:stream/consumers";
 import { test } from "node:test";
 import { respondAfterHalfClose } from "./half-closed.ts";
 
-test("a client that says no more gets the answer to a write, and no endless one", async (t) => {
+test("a half-closed client gets the response to a write, but long-lived responses are closed", async (t) => {
   const waiting: ServerResponse[] = [];
   const server = createHttpServer((request, response) => {
     if (request.method === "PUT") waiting.push(response);
     else response.writeHead(200).flushHeaders();
   });
   respondAfterHalfClose(server);
-  // As a proxy's door hands them over.
+  // Pass sockets to the HTTP server, as the proxy's listener does.
   const listeners = createServer((socket) => void server.emit("connection", socket));
   listeners.listen(0, "127.0.0.1");
   await once(listeners, "listening");
@@ -28,7 +28,7 @@ test("a client that says no more gets the answer to a write, and no endless one"
   };
   const written = ask("PUT /v2/keys/a?value=1");
   while (waiting.length === 0) await once(server, "request");
-  // They end with their client's side, which the writer's has done before.
+  // These responses close when the client half-closes, which the writer did earlier.
   await ask("GET /v2/keys/a?wait=true");
   await ask("POST http://a/v3/watch");
   waiting[0]!.end("done");

@@ -19,11 +19,11 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** Answers with its name and the target of the request. */
+/** Creates a server that responds with its name and the request target. */
 const echo = (name: string): Server =>
   createServer((incoming, response) => response.end(`${name} ${incoming.url}`));
 
-/** The body of the answer to a request with this target, as it is. */
+/** Sends a request with `target` verbatim, and returns the response body. */
 function ask(port: number, target: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const sent = request({ host: "127.0.0.1", port, path: target }, (response) => {
@@ -34,7 +34,7 @@ function ask(port: number, target: string): Promise<string> {
   });
 }
 
-test("HttpForwarding asks members alone, whatever server a target names", async () => {
+test("HttpForwarding contacts only members, whichever host the request target names", async () => {
   const member = echo("member");
   const other = echo("other");
   const memberUrl = `http://127.0.0.1:${await listen(member)}`;

@@ -7,7 +7,7 @@ import { MemberEndpoints } from "./member-endpoints.ts";
 class RequestError extends Error {}
 const isRequestError = (error: unknown) => error instanceof RequestError;
 
-test("MemberEndpoints goes on when the addresses cannot be stored", async () => {
+test("MemberEndpoints continues if the addresses cannot be stored", async () => {
   const lines: string[] = [];
   const sink = { write: (line: string) => void lines.push(line), flush: () => {}, close: () => {} };
   const log = Logger.create({ level: "warn", format: "json", sinks: [sink], clock: systemClock });
@@ -39,7 +39,7 @@ test("MemberEndpoints goes on when the addresses cannot be stored", async () => 
   }
 });
 
-test("MemberEndpoints says why no member told the others", async () => {
+test("MemberEndpoints logs why no peer returned the member list", async () => {
   let warnings = "";
   const sink = {
     write: (line: string): void => {

@@ -17,7 +17,7 @@ async function listen(server: Server): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-test("a proxy shows the certificate that its files have now, and an old one while they do not fit", {
+test("a proxy presents its current certificate, or the previous one while certificate and key do not match", {
   skip: skipWithout("openssl"),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "proxy-renewal" });
@@ -66,7 +66,7 @@ test("a proxy shows the certificate that its files have now, and an old one whil
   }
 });
 
-test("connections share what was read of the files until these change", {
+test("connections share cached TLS settings until the files change", {
   skip: skipWithout("openssl"),
 }, () => {
   using directory = TemporaryDirectory.create({ name: "proxy-context" });

@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { TemporaryDirectory } from "@kvorum/testkit";
 import { readPeerUrls, writePeerUrls } from "./proxy-directory.ts";
 
-test("a proxy goes by its settings where a power failure has emptied what it remembered", () => {
+test("a proxy falls back to its configuration if a power failure left its cluster file empty", () => {
   using directory = TemporaryDirectory.create({ name: "proxy-directory" });
   writePeerUrls(directory.path, ["http://a:2380"]);
   assert.deepEqual(readPeerUrls(directory.path), ["http://a:2380"]);

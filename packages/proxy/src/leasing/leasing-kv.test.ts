@@ -1,4 +1,7 @@
-/** Proxies that own keys, in front of a cluster that loses messages: their clients see one history. */
+/**
+ * Tests that clients of leasing proxies see a single history, even if messages to the cluster are
+ * lost.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -26,7 +29,7 @@ interface Proxy {
   readonly txn: (request: Init<pb.TxnRequest>) => Promise<pb.TxnResponse>;
 }
 
-/** @param speed - of the proxy's clocks */
+/** @param speed - the rate of the proxy's clock relative to simulated time */
 function startProxy(cluster: SimulatedCluster, speed = 1, token?: string): Proxy {
   const { time } = cluster;
   const clock: Clock = {
@@ -69,14 +72,14 @@ function startProxy(cluster: SimulatedCluster, speed = 1, token?: string): Proxy
   };
 }
 
-/** Lets time pass until the work is done. */
+/** Advances fake time until `work` settles. */
 async function run<Result>(time: FakeTime, work: Promise<Result>): Promise<Result> {
   let isDone = false;
   const ended = work.finally(() => {
     isDone = true;
   });
   ended.catch(() => {
-    // Whoever awaits it below is told.
+    // The await below rethrows the error.
   });
   while (!isDone) await time.advanceSettled(1000);
   return await ended;
@@ -95,7 +98,7 @@ async function withScene(work: (scene: Scene) => Promise<void>): Promise<void> {
   await run(time, work({ time, cluster, records }));
 }
 
-/** Long enough for a lease and a watch. */
+/** Long enough to grant a lease and start a watch. */
 const START_MS = 1000;
 
 function pause(time: FakeTime, ms: number): Promise<void> {
@@ -104,7 +107,7 @@ function pause(time: FakeTime, ms: number): Promise<void> {
   });
 }
 
-test("an owner answers alone until its lease may have ended, and others wait for that", async () => {
+test("a partitioned owner serves reads until its lease may have expired, and other proxies wait until then", async () => {
   await withScene(async ({ time, cluster, records }) => {
     const [one, two] = [startProxy(cluster), startProxy(cluster)];
     await pause(time, START_MS);
@@ -139,7 +142,7 @@ test("an owner answers alone until its lease may have ended, and others wait for
   });
 });
 
-test("data under the prefix that is no record is left alone", async () => {
+test("data under the prefix that is not an ownership record is left unchanged", async () => {
   await withScene(async ({ time, cluster }) => {
     const [one, two] = [startProxy(cluster), startProxy(cluster)];
     await pause(time, START_MS);
@@ -156,7 +159,7 @@ test("data under the prefix that is no record is left alone", async () => {
   });
 });
 
-test("clients with a name read from the cluster, and own nothing", async () => {
+test("authenticated clients read from the cluster and do not acquire ownership", async () => {
   await withScene(async ({ time, cluster, records }) => {
     const named = startProxy(cluster, 1, "token");
     await pause(time, START_MS);
@@ -167,7 +170,7 @@ test("clients with a name read from the cluster, and own nothing", async () => {
   });
 });
 
-test("clients of proxies that own keys see one history, whatever gets lost", async () => {
+test("clients of leasing proxies see a single history despite message loss", async () => {
   const runs = Number(process.env["KVORUM_LEASING_RUNS"] ?? 2);
   const first = Number(process.env["KVORUM_LEASING_SEED"] ?? Date.now() % 1_000_000);
   for (let seed = first; seed < first + runs; seed++) {
@@ -192,7 +195,10 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
   let valuesCount = 0;
   let isOver = false;
 
-  /** What was read must have been so at one moment between the question and the answer. */
+  /**
+   * Checks that all values read were current at a single revision between the request and the
+   * response.
+   */
   const check = (
     first: number,
     header: pb.ResponseHeader | null,
@@ -306,7 +312,7 @@ async function randomRun(seed: number): Promise<{ recalled: number; lostWrites: 
   await run(time, Promise.all(proxies.map(({ leasing }) => leasing.close())));
   await time.advanceSettled(100_000);
   const left = cluster.names().filter((name) => name.startsWith(PREFIX));
-  assert.deepEqual(left, [], "records outlive their proxies");
+  assert.deepEqual(left, [], "ownership records outlived their proxies");
   return {
     recalled: proxies.reduce((sum, { leasing }) => sum + leasing.respondsWithCount, 0),
     lostWrites,

@@ -27,7 +27,7 @@ function kvOf(name: string, valueBytes = 1, lease = 0n): mvccpb.KeyValue {
 
 const written = (name: string) => ({ names: new Set([name]), ranges: [] });
 
-test("at its bounds, keys in use stay and idle ones go", () => {
+test("at capacity, keys in use are kept and idle keys are evicted", () => {
   const { time, keys, givenUp, own } = start();
   for (let i = 0; i < MAX_OWNED_KEYS; i++) own(String(i));
   assert.ok(!keys.mayOwn("new"));
@@ -40,14 +40,14 @@ test("at its bounds, keys in use stay and idle ones go", () => {
   own("large", MAX_OWNED_BYTES);
   assert.equal(keys.size, 0);
   own("again", MAX_OWNED_BYTES / 2);
-  assert.equal(keys.size, 1, "what was given up is no longer counted");
+  assert.equal(keys.size, 1, "released keys no longer count toward the limit");
 });
 
-test("a key that somebody wants is given up, and left alone for a moment", () => {
+test("a key that another proxy requests is released and not reacquired for a while", () => {
   const { time, keys, givenUp, own } = start();
   own("a");
   keys.recordChanged("a", ownership.createRevision, ownership.createRevision);
-  assert.ok(keys.find("a") !== null, "that was its own record's creation");
+  assert.ok(keys.find("a") !== null, "the creation of its own record is ignored");
   keys.recordChanged("a", 9, ownership.createRevision);
   assert.equal(keys.find("a"), null);
   assert.deepEqual(givenUp, ["a"]);
@@ -56,7 +56,7 @@ test("a key that somebody wants is given up, and left alone for a moment", () =>
   assert.ok(keys.mayOwn("a"));
 });
 
-test("a wish that is heard before the answer counts", () => {
+test("a revocation request that arrives before the response is honored", () => {
   const { keys, givenUp } = start();
   const read = keys.beginRead("a")!;
   keys.recordChanged("a", 9, ownership.createRevision);
@@ -66,7 +66,7 @@ test("a wish that is heard before the answer counts", () => {
   assert.ok(givenUp.includes("a"));
 });
 
-test("a record whose answer was lost is given up", () => {
+test("an ownership record is released if the response that created it was lost", () => {
   const { keys, givenUp } = start();
   const read = keys.beginRead("a")!;
   keys.recordChanged("a", 5, 5);
@@ -75,7 +75,7 @@ test("a record whose answer was lost is given up", () => {
   assert.deepEqual(givenUp, ["a", "b"]);
 });
 
-test("a key is unknown while it is written, and after writes that met", () => {
+test("a key's value is unknown during a write, and after overlapping writes", () => {
   const { keys, own } = start();
   own("a");
   const one = keys.beginWrite(written("a"));
@@ -92,10 +92,10 @@ test("a key is unknown while it is written, and after writes that met", () => {
   keys.learn(read, kvOf("a"));
   keys.finishRead(read);
   keys.finishWrite(four, { changes: [], revision: 0 });
-  assert.equal(keys.find("a"), null, "what was read may be older than the write");
+  assert.equal(keys.find("a"), null, "the value read may predate the write");
 });
 
-test("a key is given up when a write may yet happen, or when it gets a lease", () => {
+test("a key is released if a write's outcome is unknown, or if it is attached to a lease", () => {
   const { keys, givenUp, own } = start();
   own("a");
   keys.finishWrite(keys.beginWrite(written("a")), null);

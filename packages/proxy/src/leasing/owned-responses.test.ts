@@ -51,7 +51,7 @@ function requestOf(random: SeededRandom): pb.TxnRequest {
   return pb.decodeTxnRequest(pb.encodeTxnRequest(txn(0)));
 }
 
-/** Inner headers say nothing that clients use. */
+/** Serializes a response without its headers, because clients do not use the nested ones. */
 function withoutHeaders(response: Init<pb.TxnResponse>): string {
   const bytes = pb.encodeTxnResponse(response);
   return JSON.stringify(pb.decodeTxnResponse(bytes), (name, value: unknown) =>
@@ -59,7 +59,7 @@ function withoutHeaders(response: Init<pb.TxnResponse>): string {
   );
 }
 
-test("what is known is answered as the cluster answers, through all writes", () => {
+test("local responses for known keys match the cluster's across random writes", () => {
   const seed = Date.now() % 1_000_000;
   const random = new SeededRandom(seed);
   const model = new ReferenceModel();
@@ -92,7 +92,7 @@ test("what is known is answered as the cluster answers, through all writes", () 
   }
 });
 
-test("only one present key is answered, and only where it is known", () => {
+test("only reads of a single known key at the current revision are served locally", () => {
   const request = (more: Init<pb.RangeRequest>): pb.RangeRequest =>
     pb.decodeRangeRequest(pb.encodeRangeRequest({ key: KEYS[0], ...more }));
   assert.ok(requestsKey(request({})));

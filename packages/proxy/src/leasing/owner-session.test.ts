@@ -46,29 +46,29 @@ function start() {
   return { time, state, session };
 }
 
-test("a lease is trusted for less than its life, counted from before the question", async () => {
+test("a lease is trusted for less than its TTL, measured from when the request was sent", async () => {
   const { time, state, session } = start();
   await time.advanceSettled(0);
   assert.ok(session.isAlive);
   state.responseMs = 15_000;
   await time.advanceSettled(LIFE_MS / 3 + state.responseMs);
   state.ttl = -1;
-  // The last renewal that was answered left after a third.
+  // The last successful renewal was sent after a third of the TTL.
   const endMs = LIFE_MS / 3 + LIFE_MS * 0.9;
   await time.advanceSettled(endMs - 1 - time.monotonicMs());
   assert.ok(session.isAlive);
   await time.advanceSettled(1);
   assert.ok(!session.isAlive);
-  assert.equal(state.lostCount, 0, "it may still be there");
+  assert.equal(state.lostCount, 0, "the lease may still exist");
   state.ttl = 60;
   await time.advanceSettled(2 * state.responseMs + OWNER_RETRY_MS);
   assert.ok(session.isAlive, "it was");
   time.wallStartMs += LIFE_MS;
-  assert.ok(!session.isAlive, "the machine has slept");
+  assert.ok(!session.isAlive, "the host was suspended");
   await session.close();
 });
 
-test("after a lost lease there is another, until the end", async () => {
+test("a lost lease is replaced until the session closes", async () => {
   const { time, state, session } = start();
   await time.advanceSettled(0);
   state.ttl = 0;

@@ -1,4 +1,4 @@
-/** A gRPC proxy inside of the test's process, on a port of its own. */
+/** Runs a gRPC proxy in the test process, on an ephemeral port. */
 
 import { createServer, type Server } from "node:net";
 import { Client, grpcConnector } from "@kvorum/client";

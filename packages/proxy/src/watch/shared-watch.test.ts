@@ -5,7 +5,7 @@ import { mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import type { EventView } from "./event-view.ts";
 import { SharedWatch, type SharedWatcher } from "./shared-watch.ts";
 
-/** A watch of the cluster whose answers the test gives. */
+/** A fake upstream watch whose responses the test supplies. */
 class ScriptedWatch implements Watch {
   isCanceled = false;
   readonly #answers: WatchResponse[] = [];
@@ -93,10 +93,10 @@ function share(startRevision: number): { source: ScriptedWatch; shared: SharedWa
   return { source, shared };
 }
 
-test("watchers join where they miss nothing, and hear nothing from before their start", async () => {
+test("watchers join only if they would miss no events, and receive none from before their start revision", async () => {
   const { source, shared } = share(0);
   assert.equal(shared.canTake(0), true);
-  assert.equal(shared.canTake(7), false, "where it begins is not known yet");
+  assert.equal(shared.canTake(7), false, "the start revision is not known yet");
   const first = new RecordingWatcher(0);
   shared.add(first);
   assert.deepEqual(first.heard, []);
@@ -119,7 +119,7 @@ test("watchers join where they miss nothing, and hear nothing from before their 
   assert.equal(source.isCanceled, true);
 });
 
-test("a watch that began in the past gives its watchers away once they miss nothing", async () => {
+test("a historical watch hands over its watchers once they would miss no events", async () => {
   const present = share(0);
   const anchor = new RecordingWatcher(0);
   present.shared.add(anchor);
@@ -139,7 +139,7 @@ test("a watch that began in the past gives its watchers away once they miss noth
   assert.deepEqual(anchor.heard, ["created 10", "11", "12"]);
 });
 
-test("an event may follow what an old member says of its progress", async () => {
+test("an event may arrive after an older member's progress notification", async () => {
   const { source, shared } = share(3);
   const watcher = new RecordingWatcher(3);
   shared.add(watcher);
@@ -152,7 +152,7 @@ test("an event may follow what an old member says of its progress", async () => 
   assert.deepEqual(watcher.heard, ["created 10", "unsure progress", "8", "progress"]);
 });
 
-test("an end that the cluster decides reaches every watcher", async () => {
+test("a cancellation by the cluster reaches every watcher", async () => {
   const { source, shared } = share(2);
   const watchers = [new RecordingWatcher(2), new RecordingWatcher(2)];
   for (const watcher of watchers) shared.add(watcher);

@@ -16,10 +16,10 @@ import { connect, startProxy } from "../testing/running-proxy.ts";
 const key = utf8ToBytes("key");
 const header = { revision: 5 };
 
-/** A cluster that a test tells who may read. */
+/** A fake cluster whose read permissions the test controls. */
 class Cluster {
   isPermitted = true;
-  /** It does not get to answer reads. */
+  /** If true, reads are not served. */
   isOverloaded = false;
   readonly reads: string[] = [];
   createdCount = 0;
@@ -88,7 +88,7 @@ class Cluster {
   }
 }
 
-test("a watcher joins an open watch only where the cluster lets it read, and then stays", async () => {
+test("a watcher joins an open watch only if it has read permission, and is not rechecked later", async () => {
   const cluster = new Cluster();
   const { proxy, port, close } = await startProxy([await cluster.listen()], { namespace: "n/" });
   const client = connect(port);
@@ -106,7 +106,7 @@ test("a watcher joins an open watch only where the cluster lets it read, and the
   try {
     const first = open();
     assert.equal((await next(first)).created, true);
-    assert.deepEqual(cluster.reads, [], "the cluster checks its own watches");
+    assert.deepEqual(cluster.reads, [], "the cluster itself authorizes upstream watches");
 
     const second = open();
     assert.equal((await next(second)).created, true);
@@ -133,7 +133,7 @@ test("a watcher joins an open watch only where the cluster lets it read, and the
     cluster.reads.length = 0;
     const many = Array.from({ length: 100 }, open);
     for (const watch of many) assert.equal((await next(watch)).created, true);
-    assert.ok(cluster.reads.length < many.length, "those who come together share a check");
+    assert.ok(cluster.reads.length < many.length, "concurrent watchers share a permission check");
     assert.deepEqual([proxy.hub.watchersCount, proxy.hub.upstreamCount], [102, 1]);
   } finally {
     connection.close();
@@ -143,7 +143,7 @@ test("a watcher joins an open watch only where the cluster lets it read, and the
   }
 });
 
-test("watchers whose check got no answer share watches that the cluster checks", async () => {
+test("watchers whose permission check got no response share watches that the cluster authorizes", async () => {
   const cluster = new Cluster();
   const { proxy, port, close } = await startProxy([await cluster.listen()]);
   const client = connect(port);

@@ -44,13 +44,13 @@ test("random changes keep the invariants, and each result can be restored from i
       const before = renderConfiguration(membership.configuration);
       const flags = membership.members.map(({ isLearner }) => isLearner);
       try {
-        // Often enough the way out of a joint configuration.
+        // Leave joint configurations often enough to exercise other changes.
         const isLeaving = isJoint(membership.configuration) && random.chance(1, 2);
         const change = isLeaving
           ? { transition: 0, changes: [], context: null }
           : { transition: random.pick(transitions), changes, context: null };
         const next = applyChange(membership, change, fresh);
-        // The old membership is untouched, whatever became of the new one.
+        // Applying a change must not mutate the old membership.
         assert.equal(renderConfiguration(membership.configuration), before);
         assert.deepEqual(
           membership.members.map(({ isLearner }) => isLearner),
@@ -74,7 +74,7 @@ test("random changes keep the invariants, and each result can be restored from i
   assert.ok(appliedCount > 500, `only ${appliedCount} changes were possible`);
 });
 
-test("restoreMembership() refuses a ConfState that no changes lead to", () => {
+test("restoreMembership() rejects a ConfState that no sequence of changes can produce", () => {
   const state = toConfState(EMPTY_CONFIGURATION);
   for (const wrong of [
     { ...state, voters: [1n], learners: [1n] },
@@ -88,17 +88,17 @@ test("restoreMembership() refuses a ConfState that no changes lead to", () => {
   }
 });
 
-test("restoreMembership() takes lists in any order", () => {
+test("restoreMembership() accepts lists in any order", () => {
   const state = { ...toConfState(EMPTY_CONFIGURATION), voters: [3n, 1n], learners: [9n, 2n] };
   const { configuration } = restoreMembership(state, fresh);
   assert.equal(renderConfiguration(configuration), "voters=(1 3) learners=(2 9)");
 });
 
-test("a change of an unknown type is refused", () => {
+test("a change of an unknown type is rejected", () => {
   assert.throws(() => simpleChange(none, [{ type: 9, nodeId: 1n }], fresh), ConfChangeError);
 });
 
-test("changeKind() tells simple, entering and leaving apart, and refuses other transitions", () => {
+test("changeKind() distinguishes simple, enter-joint and leave-joint, and rejects unknown transitions", () => {
   const change = { type: ConfChangeType.ConfChangeAddNode, nodeId: 1n };
   const kind = (transition: number, count: number) =>
     changeKind({ transition, changes: Array(count).fill(change), context: null });
@@ -110,7 +110,7 @@ test("changeKind() tells simple, entering and leaving apart, and refuses other t
   assert.throws(() => kind(3, 1), AssertionError);
 });
 
-test("conf changes survive the way through an entry, in both forms", () => {
+test("ConfChange and ConfChangeV2 round-trip through an entry", () => {
   const context = new Uint8Array([1, 2]);
   const single = { type: 3, nodeId: 0xffff_ffff_ffff_fff0n, context, id: 7n };
   assert.deepEqual(decodeConfChange(encodeConfChange(single)), single);
@@ -121,7 +121,7 @@ test("conf changes survive the way through an entry, in both forms", () => {
   assert.deepEqual(changeKind(toConfChangeV2(empty)), { kind: "leave-joint" });
 });
 
-test("an entry with damaged data is an assertion", () => {
+test("decoding an entry with corrupt data fails an assertion", () => {
   const entry = createEntry(EntryType.EntryConfChange, new Uint8Array([0xff]));
   assert.throws(() => decodeConfChange(entry), AssertionError);
 });

@@ -1,9 +1,9 @@
 /**
- * What must hold across a cluster, by the numbers of docs/spec/raft.md 19 (G1 to G11). The checker
- * watches every member after each of its inputs, and what each promise on the wire rests upon.
+ * Cluster-wide invariants G1 to G11 of docs/spec/raft.md 19. The checker inspects each member after
+ * every input, and verifies that the messages it sends are backed by durable state.
  *
- * Works on members whose durable state can be looked at; members that a configuration names but
- * that do not exist hold nothing.
+ * It requires access to each member's durable state. A member that appears in a configuration but
+ * does not exist is treated as holding no entries.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -13,7 +13,7 @@ import { majorityOf } from "../quorum/majority.ts";
 import type { Storage } from "../storage.ts";
 import type { Configuration } from "../tracker/configuration.ts";
 
-/** A member as it runs, and what of it would survive a crash now. */
+/** A member's in-memory state, and the durable state that would survive a crash now. */
 export interface ObservedMember {
   readonly core: Core;
   readonly durable: Storage & { hardState(): HardState };
@@ -26,11 +26,14 @@ interface LogRecord {
 
 interface CommitRecord {
   readonly term: number;
-  /** The term of the first member seen to know it committed: the leader that committed it. */
+  /**
+   * The term of the first member seen to have committed the entry, which is the leader that
+   * committed it.
+   */
   readonly committedIn: number;
 }
 
-/** What only a candidate or a leader sends. */
+/** Message types that only a candidate or a leader sends. */
 const CLAIMS = new Set<number>([
   MessageType.MsgVote,
   MessageType.MsgApp,
@@ -42,14 +45,14 @@ const CLAIMS = new Set<number>([
 export class ClusterInvariants {
   readonly #leaders = new Map<number, bigint>();
   readonly #votes = new Map<string, bigint>();
-  /** By index and term: entries ever seen in a log, each with the term before it. */
+  /** Every entry seen in any log, with the term of its predecessor. Keyed by index and term. */
   readonly #records = new Map<string, LogRecord>();
   readonly #commits = new Map<number, CommitRecord>();
   readonly #seenCommitted = new Map<Core, number>();
   #maxCommitted = 0;
   readonly #reads = new Map<string, number>();
 
-  /** Called after every input of a member, with all that run. */
+  /** Checks the invariants after an input to `member`. `all` lists the cluster's members. */
   check(member: ObservedMember, all: readonly ObservedMember[]): void {
     this.#checkLeader(member);
     this.#checkLogMatching(member);
@@ -57,7 +60,7 @@ export class ClusterInvariants {
     this.#checkLongest(all);
   }
 
-  /** G5 and G6, which compare everybody with everybody. */
+  /** Checks G5 and G6, which compare every pair of members. */
   checkAll(all: readonly ObservedMember[]): void {
     for (const member of all) {
       const { core } = member;
@@ -74,7 +77,7 @@ export class ClusterInvariants {
     }
   }
 
-  /** A hard state became durable. */
+  /** Records that a hard state became durable. */
   stored(id: bigint, state: HardState): void {
     if (state.vote === NONE) return;
     const key = `${id}/${state.term}`;
@@ -85,7 +88,7 @@ export class ClusterInvariants {
     this.#votes.set(key, state.vote);
   }
 
-  /** G8: a message leaves this member. */
+  /** Checks G8 for a message that this member sends. */
   released(member: ObservedMember, message: Message): void {
     const { durable } = member;
     const { term, vote } = durable.hardState();
@@ -101,16 +104,16 @@ export class ClusterInvariants {
         this.#fail("G8", `${message.from} grants ${message.to} a vote that is not durable`);
       }
     } else if (term === message.term && durable.lastIndex() < message.index) {
-      // In a later term the entries may have been replaced before the answer left. It does no harm:
-      // the leader that replaced them was elected by a quorum which did not hold them, and whose
-      // members acknowledge nothing in the old term any more.
+      // In a later term, the entries may have been replaced before the response was sent. This is
+      // safe, because the leader that replaced them was elected by a quorum that did not hold them,
+      // and that quorum no longer acknowledges anything in the old term.
       this.#fail("G8", `${message.from} acknowledges ${message.index}, which is not durable`);
     }
   }
 
   /**
-   * G11: what only a candidate or a leader says leaves this member. Not for the upstream scripts,
-   * whose driver sends vote requests at once.
+   * Checks G11 for a message that only a candidate or a leader sends. Not used for the upstream
+   * scripts, whose driver sends vote requests immediately.
    */
   claimed(member: ObservedMember, message: Message): void {
     if (!CLAIMS.has(message.type)) return;
@@ -119,12 +122,12 @@ export class ClusterInvariants {
     this.#fail("G11", `${message.from} claims term ${message.term} before that is durable`);
   }
 
-  /** G9: a read is asked for, with a context used only once. */
+  /** Records a read request for G9. Each context must be unique. */
   readRequested(context: string): void {
     this.#reads.set(context, this.#maxCommitted);
   }
 
-  /** G9: a read is answered. */
+  /** Checks G9 for a completed read. */
   readAnswered(state: ReadState, context: string): void {
     const needed = this.#reads.get(context) ?? 0;
     if (state.index < needed) {
@@ -237,7 +240,7 @@ function idsWhere(
   return new Set(all.filter(test).map(({ core }) => core.id));
 }
 
-/** True if these members can decide, in both halves of a joint configuration. */
+/** Returns true if `ids` form a quorum in both halves of a joint configuration. */
 export function isQuorum(configuration: Configuration, ids: ReadonlySet<bigint>): boolean {
   return [configuration.voters, configuration.votersOutgoing].every(
     (voters) =>
@@ -245,7 +248,7 @@ export function isQuorum(configuration: Configuration, ids: ReadonlySet<bigint>)
   );
 }
 
-/** True if those without the property can nowhere form a quorum. */
+/** Returns true if the members that fail `test` cannot form a quorum. */
 function everyQuorumHas(
   configuration: Configuration,
   all: readonly ObservedMember[],

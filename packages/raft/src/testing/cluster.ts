@@ -1,13 +1,15 @@
 /**
- * A whole cluster in one thread, driven from outside one deed at a time: ticks, proposals,
- * deliveries, storage work, crashes. After every deed the invariants of docs/spec/raft.md 19 hold,
- * or an AssertionError tells which does not.
+ * A single-threaded cluster that the caller drives one step at a time: ticks, proposals,
+ * deliveries, storage work and crashes. After each step, the invariants of docs/spec/raft.md 19 are
+ * checked, and an AssertionError names any that is violated.
  *
- * What is durable is what was put into a member's storage; a crash loses everything else, at any
- * point of handling a Ready. The network may lose, double, delay and reorder at will: it is a list
- * from which the one who drives takes what it wants. Members restart from their newest snapshot and
- * apply every conf change behind it again (scheme (a) of docs/spec/raft.md 17.4), which needs the
- * commit index to be durable before a conf change is acted on (17.4b).
+ * Only data written to a member's storage is durable. A crash can occur at any point in handling a
+ * Ready, and loses everything else. The network is a list from which the caller picks messages, so
+ * they can be lost, duplicated, delayed and reordered.
+ *
+ * Members restart from their newest snapshot and reapply every later conf change (scheme (a) of
+ * docs/spec/raft.md 17.4). This requires the commit index to be durable before a conf change takes
+ * effect (17.4b).
  */
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
@@ -40,12 +42,14 @@ import { DurableStateChecker, LocalInvariants } from "./local-invariants.ts";
 
 export type MemberOptions = Omit<RaftConfig, "id" | "storage" | "applied">;
 
-/** How far a member gets with a Ready before it crashes, in synchronous mode. */
+/** The point in handling a Ready at which a member crashes, in synchronous mode. */
 export type CrashPoint = "before-anything" | "after-early-messages" | "after-persisting" | "never";
 
-/** A storage that offers the state machine's present state, not an older one that it kept. */
+/**
+ * A storage whose `snapshot()` returns the state machine's current state, not an older saved one.
+ */
 class DurableStorage extends MemoryStorage {
-  /** Brings the kept snapshot up to date; set by the member. */
+  /** Updates the saved snapshot. Set by the member. */
   refresh: () => void = () => {};
 
   override snapshot(): Snapshot {
@@ -62,14 +66,14 @@ export class SimulatedMember {
   readonly id: bigint;
   readonly options: MemberOptions;
   readonly durable = new DurableStorage();
-  /** Work of the two threads, in asynchronous mode. */
+  /** Work queues of the append and apply threads, in asynchronous mode. */
   appendWork: Message[] = [];
   applyWork: Message[] = [];
   isUp = true;
   node: RawNode;
   local: LocalInvariants;
   readonly durableState = new DurableStateChecker();
-  /** The state machine: how far it is, and the result of the newest conf change. */
+  /** The state machine's applied index, and the result of its latest conf change. */
   machineIndex = 0;
   confState: ConfState;
 
@@ -77,7 +81,7 @@ export class SimulatedMember {
     this.id = id;
     this.options = options;
     if (initialMembers !== null) {
-      // Every founder starts from the same snapshot, as if they had run together before.
+      // All initial members start from the same snapshot, as if they had run together before.
       this.durable.applySnapshot({
         data: null,
         metadata: { confState: initialMembers, index: 2, term: 1 },
@@ -120,7 +124,7 @@ export class SimulatedMember {
   #refreshSnapshot(): void {
     const { durable, machineIndex, confState } = this;
     if (machineIndex > durable.lastIndex() || machineIndex < durable.firstIndex()) return;
-    // A restart takes the snapshot as applied, so that it must be known as committed.
+    // A restart treats the snapshot as applied, so its index must be stored as committed.
     const state = durable.hardState();
     if (state.commit < machineIndex) durable.setHardState({ ...state, commit: machineIndex });
     durable.createSnapshot(machineIndex, { confState, data: null });
@@ -129,9 +133,9 @@ export class SimulatedMember {
 
 export class Cluster {
   readonly members: SimulatedMember[] = [];
-  /** On their way; whoever drives takes from here. */
+  /** In-flight messages, from which the caller picks those to deliver. */
   network: Message[] = [];
-  /** Answered reads and applied entries, counted to see that a run did something. */
+  /** Event counts, used to verify that a run did real work. */
   readonly counts = {
     reads: 0,
     applied: 0,
@@ -143,7 +147,7 @@ export class Cluster {
   readonly #invariants = new ClusterInvariants();
   readonly #isWhole: boolean;
 
-  /** Without the whole cluster at hand, only what is about one member is checked. */
+  /** With scope "single member", only per-member invariants are checked. */
   constructor(scope: "whole" | "single member" = "whole") {
     this.#isWhole = scope === "whole";
   }
@@ -171,7 +175,7 @@ export class Cluster {
     return leader;
   }
 
-  /** Gives a member any input, then checks everything. */
+  /** Applies an input to a member, then checks the invariants. */
   input<T>(member: SimulatedMember, give: (node: RawNode) => T): T {
     const wasLeader = member.node.role === "leader";
     const result = give(member.node);
@@ -198,13 +202,13 @@ export class Cluster {
     this.input(member, (node) => node.readIndex(latin1ToBytes(context)));
   }
 
-  /** Delivers a message; to nobody if its addressee is down or does not exist. */
+  /** Delivers a message, or drops it if the recipient is down or does not exist. */
   deliver(message: Message): void {
     const member = this.find(message.to);
     if (member?.isUp) this.input(member, (node) => node.step(message));
   }
 
-  /** Handles one Ready, as far as the crash point lets it. */
+  /** Handles one Ready, up to `crashPoint`. */
   handleReady(member: SimulatedMember, crashPoint: CrashPoint = "never"): void {
     const ready = member.node.ready();
     member.local.checkReady(ready);
@@ -248,21 +252,21 @@ export class Cluster {
     this.input(member, (node) => node.advance());
   }
 
-  /** Does one piece of the append thread's work. */
+  /** Processes one item from the append thread's queue. */
   processAppend(member: SimulatedMember): void {
     const work = member.appendWork.shift();
     if (work === undefined) return;
     this.#persist(member, work);
     const { term, vote, commit } = work;
     if (term !== 0 || vote !== 0n || commit !== 0) {
-      // A conf change may have made a later commit index durable meanwhile.
+      // A conf change may have made a higher commit index durable since this work was queued.
       const known = member.durable.hardState().commit;
       this.#storeHardState(member, { term, vote, commit: Math.max(commit, known) });
     }
     this.#respond(member, work);
   }
 
-  /** Does one piece of the apply thread's work. */
+  /** Processes one item from the apply thread's queue. */
   processApply(member: SimulatedMember): void {
     const work = member.applyWork.shift();
     if (work === undefined) return;
@@ -270,7 +274,7 @@ export class Cluster {
     this.#respond(member, work);
   }
 
-  /** Remembers the state as of the applied index, and drops the log up to `compactTo`. */
+  /** Takes a snapshot at the applied index, and compacts the log up to `compactTo`. */
   takeSnapshot(member: SimulatedMember, compactTo: (applied: number) => number): void {
     const { durable } = member;
     const applied = member.node.appliedIndex;
@@ -298,7 +302,8 @@ export class Cluster {
       this.counts.snapshots++;
       member.confState = work.snapshot.metadata!.confState!;
       member.machineIndex = snapshotIndex(work.snapshot);
-      // Log marker and hard state go in one write: the commit index never lags the dummy.
+      // The log marker and the hard state are written atomically, so the commit index never lags
+      // the dummy entry.
       this.#makeCommitDurable(member, snapshotIndex(work.snapshot));
     }
     durable.append(work.entries);
@@ -321,7 +326,7 @@ export class Cluster {
 
   #apply(member: SimulatedMember, entries: readonly Entry[]): void {
     for (const entry of entries) {
-      // A snapshot may have overtaken what was handed out before it.
+      // A snapshot may have superseded entries that were emitted before it.
       if (entry.Index <= member.machineIndex) continue;
       this.counts.applied++;
       if (!isConfChangeEntry(entry)) {
@@ -329,7 +334,7 @@ export class Cluster {
         continue;
       }
       this.counts.confChanges++;
-      // In synchronous mode the entry itself is durable already; so is it here.
+      // In synchronous mode the entry is already durable. Make its commit index durable too.
       if (entry.Index <= member.durable.lastIndex()) this.#makeCommitDurable(member, entry.Index);
       const change = this.#permitted(member, decodeConfChange(entry));
       member.confState = this.input(member, (node) => node.applyConfChange(change));
@@ -337,7 +342,9 @@ export class Cluster {
     }
   }
 
-  /** The change, or what takes its place on all members alike where it is impossible. */
+  /**
+   * Returns the change if it is valid. Otherwise returns a no-op change, the same on all members.
+   */
   #permitted(member: SimulatedMember, change: AnyConfChange): AnyConfChange {
     const { configuration, members } = member.core.tracker;
     const listed = toConfChangeV2(change);
@@ -363,7 +370,8 @@ export class Cluster {
     this.#invariants.claimed(member, message);
     this.network.push(message);
     if (message.type !== MessageType.MsgSnap) return;
-    // The transport reports every snapshot; here as soon as it has left.
+    // The transport reports the result of every snapshot. The simulation reports success as soon as
+    // it is sent.
     this.input(member, (node) => node.reportSnapshot(message.to, "finish"));
   }
 }

@@ -1,4 +1,4 @@
-/** The interpreter for scripts on conf changes. docs/spec/raft-scripts.md 11. */
+/** The interpreter for conf change scripts. docs/spec/raft-scripts.md 11. */
 
 import {
   ConfChangeError,
@@ -13,7 +13,7 @@ import { parseOperations } from "./operations.ts";
 import { renderProgressMap } from "./render.ts";
 import { type Directive, parseBoolean, ScriptError } from "./script.ts";
 
-/** One changer; a script has one of its own. */
+/** The membership state of one script. Each script uses a separate instance. */
 export class ConfChangeScript {
   #membership: Membership = { configuration: EMPTY_CONFIGURATION, members: [] };
   #lastIndex = 0;

@@ -24,7 +24,7 @@ const searches: readonly { readonly name: string; readonly bounds: Bounds }[] = 
   },
 ];
 
-/** Minutes instead of seconds: KVORUM_RAFT_SEARCH=deep. */
+/** Searches that take minutes instead of seconds. Enabled by KVORUM_RAFT_SEARCH=deep. */
 const deepSearches: typeof searches = [
   { name: "two terms and a crash", bounds: { ...base, crashes: 1 } },
   { name: "two terms and a proposal", bounds: { ...base, proposals: 1 } },
@@ -40,7 +40,7 @@ const isDeep = process.env["KVORUM_RAFT_SEARCH"] === "deep";
 for (const { name, bounds } of isDeep ? [...searches, ...deepSearches] : searches) {
   test(`no order of events breaks an invariant: ${name}`, () => {
     const result = searchExhaustively(bounds);
-    // The search must have seen leaders, and commits of what they appended.
+    // The search must have elected leaders and committed their entries.
     assert.ok(result.leadersCount > 1, `${result.leadersCount} elections won`);
     assert.ok(result.maxCommitted > 2, `nothing committed beyond ${result.maxCommitted}`);
     assert.ok(result.statesCount > 100, `only ${result.statesCount} states`);

@@ -1,14 +1,14 @@
 /**
- * Every behaviour of a small cluster within bounds: all orders of delivery, all losses (a message
- * may stay undelivered for ever), doubled messages, crashes, elections at any moment.
+ * Explores every behaviour of a small cluster within given bounds: all delivery orders, lost and
+ * duplicated messages, crashes, and elections at any time.
  *
- * A member is deterministic, so that its state follows from the inputs it was given. States of
- * members are interned: what an input does to one is computed once, on a member rebuilt from its
- * inputs, and remembered. A state of the cluster is then three numbers, the numbers of the messages
- * on their way and what is left of each bound; millions of steps are look-ups.
+ * A member is deterministic, so its state depends only on its inputs. Member states are interned,
+ * and each transition is computed once, on a member rebuilt from its inputs, and then cached. A
+ * cluster state thus consists of three member state numbers, the numbers of the in-flight messages,
+ * and the remainder of each bound. Millions of steps become lookups.
  *
- * Invariants (by the numbers of docs/spec/raft.md 19): L1 to L10 whenever a member's state is
- * computed; G1 to G4, G6 to G8 and G10 in every state of the cluster.
+ * Invariants L1 to L10 of docs/spec/raft.md 19 are checked whenever a member state is computed. G1
+ * to G4, G6 to G8 and G10 are checked in every cluster state.
  */
 
 import { AssertionError, latin1ToBytes } from "@kvorum/base";
@@ -20,14 +20,14 @@ import { renderEntry, renderMessage } from "./render.ts";
 
 export interface Bounds {
   readonly membersCount: number;
-  /** Elections are started only while they lead to at most this term; the first is term 2. */
+  /** The highest term that an election may reach. The first election is for term 2. */
   readonly maxTerm: number;
   readonly proposals: number;
   readonly crashes: number;
   readonly heartbeats: number;
   readonly preVote: boolean;
   readonly checkQuorum: boolean;
-  /** Storage works as a step of its own, between which anything may happen. */
+  /** If true, storage writes are separate steps that interleave with all other events. */
   readonly isAsync: boolean;
   /** The search fails if there are more states than this. */
   readonly maxStates: number;
@@ -37,7 +37,7 @@ type Input =
   | { readonly kind: "campaign" | "propose" | "heartbeat" | "append" | "crash" }
   | { readonly kind: "deliver"; readonly message: Message };
 
-/** One state of one member, with how to get there. */
+/** A state of one member, with the inputs that lead to it. */
 interface MemberState {
   readonly number: number;
   readonly member: SimulatedMember;
@@ -54,17 +54,20 @@ interface Transition {
 
 interface ClusterState {
   readonly members: readonly MemberState[];
-  /** Ascending numbers of all messages sent so far: each may arrive never, or again and again. */
+  /**
+   * The numbers of all messages sent so far, ascending. Each may be delivered any number of times,
+   * or never.
+   */
   readonly network: readonly number[];
   readonly left: readonly [proposals: number, crashes: number, heartbeats: number];
-  /** Who has led in each term. */
+  /** The leader of each term. */
   readonly leaders: readonly (bigint | null)[];
 }
 
 export interface SearchResult {
   /**
-   * Distinct combinations of member states, and how many of them with their networks were gone
-   * through.
+   * `statesCount` is the number of distinct combinations of member states. `expandedCount` is the
+   * number of cluster states, including their networks, that were expanded.
    */
   readonly statesCount: number;
   readonly expandedCount: number;
@@ -85,9 +88,9 @@ class Search {
   readonly #states = new Map<string, MemberState>();
   readonly #messages: Message[] = [];
   readonly #messageNumbers = new Map<string, number>();
-  /** Without their networks: the largest networks with which each was seen. */
+  /** Maps each state, excluding its network, to the maximal networks with which it was seen. */
   readonly #seen = new Map<string, (readonly number[])[]>();
-  /** Still to be gone through, by the size of their networks. */
+  /** States still to be expanded, indexed by network size. */
   readonly #pending: ClusterState[][] = [];
   #expandedCount = 0;
   #leadersCount = 0;
@@ -126,7 +129,7 @@ class Search {
         throw new AssertionError(`more than ${this.#bounds.maxStates} states`);
       }
     } else {
-      // Whatever can happen with fewer messages can happen with more.
+      // A state whose network is a superset can do everything that this one can.
       if (networks.some((larger) => isSubset(state.network, larger))) return;
       this.#seen.set(key, [
         ...networks.filter((smaller) => !isSubset(smaller, state.network)),
@@ -137,7 +140,9 @@ class Search {
     this.#pending[state.network.length]!.push(state);
   }
 
-  /** The state with the most messages: the more it can do, the more others it makes superfluous. */
+  /**
+   * Returns the pending state with the most messages, because it subsumes the most other states.
+   */
   #next(): ClusterState | null {
     while (this.#pending.length > 0) {
       const state = this.#pending[this.#pending.length - 1]?.pop();
@@ -154,7 +159,7 @@ class Search {
     for (const [position, { member }] of state.members.entries()) {
       const { core } = member;
       if (core.role !== "leader" && core.term < this.#bounds.maxTerm) {
-        // Members are alike: let the first election be the first member's.
+        // Members are symmetric, so only the first member starts the first election.
         if (network.length === 0 && position > 0) continue;
         this.#take(state, position, { kind: "campaign" }, left);
       }
@@ -179,7 +184,7 @@ class Search {
     for (const number of network) {
       const message = this.#messages[number]!;
       const position = Number(message.to) - 1;
-      // Storage is given time, or a message that comes again and again piles up work for ever.
+      // Wait for storage, or a repeatedly delivered message would queue unbounded work.
       if (state.members[position]!.member.appendWork.length >= MAX_APPEND_WORK) continue;
       this.#take(state, position, { kind: "deliver", message }, left);
     }
@@ -203,20 +208,22 @@ class Search {
     this.#visit({ members, network, left, leaders });
   }
 
-  /** Without the messages that can have no effect any more, in whichever way this goes on. */
+  /** Returns the network without the messages that can have no effect in any future state. */
   #live(
     network: readonly number[],
     members: readonly MemberState[],
     [, crashes]: ClusterState["left"],
   ): readonly number[] {
     const { checkQuorum, preVote, isAsync } = this.#bounds;
-    // These answer to old terms; and a crash may lose a term that is not stored yet.
+    // With checkQuorum or preVote, members respond to old terms. A crash may also lose a term that
+    // is not yet stored.
     if (checkQuorum || preVote || (isAsync && crashes > 0)) return network;
     const isLive = (number: number): boolean => {
       const { type, to, term } = this.#messages[number]!;
       const { core } = members[Number(to) - 1]!.member;
       if (term !== core.term) return term > core.term;
-      // Of those that answer, a follower never becomes what they answer to in the same term.
+      // A follower cannot become the candidate or leader that a response is meant for within the
+      // same term.
       if (isResponseType(type) && core.role === "follower") return false;
       return !(type === MessageType.MsgVoteResp && core.role === "leader");
     };
@@ -245,7 +252,10 @@ class Search {
     return number;
   }
 
-  /** Builds a member anew and gives it these inputs; `sent` is what the last of them sends. */
+  /**
+   * Builds a new member and replays `inputs` on it. `sent` holds the messages that the last input
+   * sends.
+   */
   #materialise(id: bigint, inputs: readonly Input[]): { state: MemberState; sent: Message[] } {
     const { membersCount, preVote, checkQuorum, isAsync } = this.#bounds;
     const cluster = new Cluster("single member");
@@ -284,7 +294,8 @@ class Search {
         cluster.input(member, (node) => node.campaign());
         break;
       case "propose":
-        // The text says who and when, so that entries of different origin differ.
+        // The data includes the proposer, term and index, so that entries of different origin
+        // differ.
         cluster.input(member, (node) =>
           node.propose([latin1ToBytes(`${node.id}/${node.term}/${node.lastIndex}`)]),
         );
@@ -303,7 +314,7 @@ class Search {
         cluster.input(member, (node) => node.step(input.message));
         break;
     }
-    // Application makes no difference to others; it is done at once.
+    // Applying entries does not affect other members, so it is done immediately.
     while (member.node.hasReady() || member.applyWork.length > 0) {
       if (member.node.hasReady()) cluster.handleReady(member);
       while (member.applyWork.length > 0) cluster.processApply(member);
@@ -332,13 +343,13 @@ class Search {
   }
 }
 
-/** A state without its network. */
+/** Returns a key for the state that excludes its network. */
 function keyOf(state: ClusterState): string {
   const numbers = state.members.map(({ number }) => number);
   return `${numbers}|${state.left}|${state.leaders.map((id) => id ?? 0n)}`;
 }
 
-/** Of ascending lists. */
+/** Both lists must be in ascending order. */
 function isSubset(part: readonly number[], whole: readonly number[]): boolean {
   if (part.length > whole.length) return false;
   let at = 0;
@@ -349,7 +360,7 @@ function isSubset(part: readonly number[], whole: readonly number[]): boolean {
   return true;
 }
 
-/** Of ascending lists without repeats. */
+/** Adds numbers to an ascending list, keeping it sorted and free of duplicates. */
 function union(list: readonly number[], added: readonly number[]): readonly number[] {
   const fresh = added.filter((number) => !list.includes(number));
   return fresh.length === 0 ? list : [...new Set([...list, ...fresh])].sort((a, b) => a - b);
@@ -378,7 +389,7 @@ function checkPair(a: SimulatedMember, b: SimulatedMember): void {
   if (right.lastTerm() === a.core.term && right.lastIndex() > left.lastIndex()) fail("G10");
 }
 
-/** Everything that decides how a member goes on. */
+/** Serializes all state that determines a member's future behaviour. */
 function describe(member: SimulatedMember): string {
   const { core, durable } = member;
   const { log, tracker } = core;

@@ -1,8 +1,10 @@
 /**
- * A small cluster under the control of a script: the commands of docs/spec/raft-scripts.md 4, and a
- * few of our own (at the end of the table) for what the upstream scripts do not reach. After every
- * input of every member the invariants of docs/spec/raft.md 19 are checked; scripts that forge
- * messages check only those that are about one member.
+ * A small cluster driven by a script. It supports the commands of docs/spec/raft-scripts.md 4, plus
+ * a few Kvorum-specific ones (at the end of the table) for cases that the upstream scripts do not
+ * cover.
+ *
+ * The invariants of docs/spec/raft.md 19 are checked after every input to any member. Scripts that
+ * forge messages check only the per-member invariants.
  */
 
 import { AssertionError, bytesToLatin1, SeededRandom, utf8ToBytes } from "@kvorum/base";
@@ -46,7 +48,7 @@ import { type Directive, parseBoolean, parseId, parseInteger, ScriptError } from
 
 const ELECTION_TICKS = 3;
 const HEARTBEAT_TICKS = 1;
-/** stabilize() stops by itself; a script in which it does not is broken. */
+/** Bound on stabilize(). A script that does not converge within this many rounds is broken. */
 const MAX_ROUNDS = 1000;
 
 const levels = ["DEBUG", "INFO", "WARN", "ERROR", "FATAL", "NONE"] as const;
@@ -59,7 +61,10 @@ const levelOfEvent: { readonly [Key in EventLevel]: Level } = {
   error: "ERROR",
 };
 
-/** A storage whose snapshot is the state as of the last applied entry, whatever it holds itself. */
+/**
+ * A storage whose `snapshot()` returns the state as of the last applied entry, regardless of the
+ * stored snapshot.
+ */
 class HistoryStorage extends MemoryStorage {
   readonly history: Snapshot[] = [];
 
@@ -103,7 +108,7 @@ class ScriptNode {
     return this.#node.core;
   }
 
-  /** Crashes, and starts again from what is stored. */
+  /** Simulates a crash and restarts the node from its storage. */
   restart(applied: number): void {
     this.appendWork.length = 0;
     this.applyWork.length = 0;
@@ -119,7 +124,7 @@ class Arguments {
     this.#directive = directive;
   }
 
-  /** Bare arguments, in order. */
+  /** The arguments without values, in order. */
   get bare(): string[] {
     return this.#directive.arguments
       .filter(({ values }) => values.length === 0)
@@ -179,7 +184,7 @@ export class InteractionScript {
     } catch (error) {
       if (error instanceof ScriptError) rejection = error.message;
       else if (error instanceof AssertionError && this.#isForging) {
-        // A forged message may well break an assertion; that is what it is for.
+        // Forged messages are meant to trigger assertions, so report the failure as output.
         rejection = `FATAL ${error.message}`;
       } else throw error;
     }
@@ -196,7 +201,7 @@ export class InteractionScript {
     if (this.#level !== "NONE") this.#output += text;
   }
 
-  /** Runs something with two spaces in front of each line that it writes. */
+  /** Calls `run`, indenting each line of its output by two spaces. */
   #indented(run: () => string | null): void {
     const outer = this.#output;
     this.#output = "";
@@ -266,7 +271,7 @@ export class InteractionScript {
     }
   }
 
-  /** Commands that only our own scripts use; testdata/README.md describes them. */
+  /** Handles the commands that only Kvorum's scripts use. See testdata/README.md. */
   #handleOwn(directive: Directive, given: Arguments): string | null {
     const node = (): ScriptNode => this.#node(given.bareAt(0));
     switch (directive.command) {
@@ -357,7 +362,7 @@ export class InteractionScript {
     return null;
   }
 
-  /** Gives a node an input, then checks what must hold. */
+  /** Applies an input to a node, then checks the invariants. */
   #input(node: ScriptNode, give: (raw: RawNode) => unknown): string | null {
     const rejection = give(node.node) as StepRefusal | null | undefined;
     this.#check(node);
@@ -634,7 +639,7 @@ export class InteractionScript {
     return isBusy;
   }
 
-  // Our own commands
+  // Kvorum-specific commands
 
   #readIndex(node: ScriptNode, context: string): string | null {
     if (!this.#isForging) this.#cluster.readRequested(context);
@@ -697,12 +702,15 @@ export class InteractionScript {
   }
 }
 
-/** Between a node and itself or its threads: never lost. */
+/**
+ * Whether the message stays between a node and itself or its local threads. Such messages are never
+ * lost.
+ */
 function isLocalDelivery(message: Message): boolean {
   return message.from === message.to || isLocalThread(message.from) || isLocalThread(message.to);
 }
 
-/** `term/index` or `term/index:data`. */
+/** Parses `term/index` or `term/index:data`. */
 function parseEntry(text: string): Entry {
   const match = /^(\d+)\/(\d+)(?::(.*))?$/.exec(text);
   if (match === null) throw new ScriptError(`${text} is no entry`);

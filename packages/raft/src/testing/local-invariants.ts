@@ -1,9 +1,9 @@
 /**
- * What must hold for one member after every input, by the numbers of docs/spec/raft.md 19 (L1 to
- * L10). A violation is an AssertionError that names the number.
+ * Per-member invariants L1 to L10 of docs/spec/raft.md 19, checked after every input. A violation
+ * throws an AssertionError that names the invariant.
  *
- * One checker follows one run of a member, from start to crash; what must hold across restarts is
- * checked where states are stored, by DurableStateChecker.
+ * Each checker covers one incarnation of a member, from start to crash. DurableStateChecker checks
+ * the invariants that span restarts whenever a hard state is stored.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -22,7 +22,7 @@ export class LocalInvariants {
   #term: number;
   #vote: bigint;
   #committed: number;
-  /** The last index handed out for application, or covered by a snapshot. */
+  /** The last index emitted for applying or covered by a snapshot. */
   #handedOut: number;
 
   constructor(core: Core) {
@@ -46,7 +46,7 @@ export class LocalInvariants {
     this.#checkUncommitted();
   }
 
-  /** L10, on each Ready as it is taken. */
+  /** Checks L10 on each Ready. */
   checkReady(ready: Ready): void {
     const core = this.#core;
     if (ready.snapshot !== null) {
@@ -239,7 +239,7 @@ export class LocalInvariants {
       Math.max(core.log.applied + 1, core.log.firstIndex()),
       Number.POSITIVE_INFINITY,
     );
-    if (typeof entries === "string") return; // L7 has reported it.
+    if (typeof entries === "string") return; // Already reported by L7.
     let bytes = 0;
     for (const entry of entries) if (entry.Term === core.term) bytes += entry.Data?.length ?? 0;
     must(
@@ -251,7 +251,7 @@ export class LocalInvariants {
   }
 }
 
-/** L3 across restarts: the sequence of hard states that a member has stored. */
+/** Checks L3 across restarts, on the sequence of hard states that a member stores. */
 export class DurableStateChecker {
   #last: HardState = { term: 0, vote: NONE, commit: 0 };
 

@@ -1,4 +1,4 @@
-/** The short input form of conf changes: `v1 l2 r3 u4`. docs/spec/raft-scripts.md 4.5. */
+/** Parses the shorthand for conf changes: `v1 l2 r3 u4`. docs/spec/raft-scripts.md 4.5. */
 
 import { type ConfChangeSingle, ConfChangeType } from "../messages.ts";
 import { parseId, ScriptError } from "./script.ts";

@@ -5,7 +5,7 @@ import { InteractionScript } from "./interaction.ts";
 import { type Directive, rewriteScript, runScript } from "./script.ts";
 import { ownFolder, scriptsIn } from "./script-files.ts";
 
-/** KVORUM_REWRITE=1 writes today's outputs into the scripts; see testdata/README.md. */
+/** KVORUM_REWRITE=1 updates the scripts with the current output. See testdata/README.md. */
 const isRewriting = process.env["KVORUM_REWRITE"] === "1";
 
 function interpreter(): (directive: Directive) => string {
@@ -16,7 +16,7 @@ function interpreter(): (directive: Directive) => string {
 const files = scriptsIn(ownFolder);
 
 for (const file of files) {
-  test(`script ${file.name} gives its outputs`, () => {
+  test(`script ${file.name} produces the expected output`, () => {
     if (isRewriting) writeFileSync(file.path, rewriteScript(file.text, interpreter()));
     else runScript(file, interpreter());
   });

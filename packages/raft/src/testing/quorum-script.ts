@@ -1,4 +1,4 @@
-/** The interpreter for scripts on quorums. docs/spec/raft-scripts.md 10. */
+/** The interpreter for quorum scripts. docs/spec/raft-scripts.md 10. */
 
 import { AssertionError } from "@kvorum/base";
 import { jointCommitted, jointVote } from "../quorum/joint.ts";
@@ -14,7 +14,7 @@ const voteNames: { readonly [Result in VoteResult]: string } = {
 
 interface Sets {
   readonly incoming: readonly bigint[];
-  /** Null if the script is about a single majority. */
+  /** Null if the configuration is not joint. */
   readonly outgoing: readonly bigint[] | null;
 }
 
@@ -70,7 +70,10 @@ function countVotes(
   return majorityVote({ granted, rejected, missing: ids.length - granted - rejected });
 }
 
-/** The decision of one or both sets, computed in each way that must give the same. */
+/**
+ * Computes the result for one or both voter sets, and asserts that all equivalent computations
+ * agree.
+ */
 function everyWay<T>(
   sets: Sets,
   decide: (ids: readonly bigint[]) => T,

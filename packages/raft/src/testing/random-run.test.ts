@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { randomRun } from "./random-run.ts";
 
-/** More seeds on demand: KVORUM_RAFT_SEEDS=first-last. */
+/** Set KVORUM_RAFT_SEEDS=first-last to run other seeds. */
 const [first, last] = (process.env["KVORUM_RAFT_SEEDS"] ?? "1-60").split("-").map(Number);
 const STEPS = 1500;
 
@@ -18,7 +18,7 @@ test("a cluster keeps every invariant through random faults and recovers afterwa
       });
     }
   }
-  // A run in which nothing happens proves nothing.
+  // Guard against runs that exercise nothing.
   for (const [what, count] of Object.entries(total)) {
     assert.ok(count > (last! - first!) / 2, `only ${count} ${what}`);
   }

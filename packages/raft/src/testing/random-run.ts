@@ -1,6 +1,7 @@
 /**
- * One random life of a cluster, all of it from one seed: options, faults, requests. A storm first,
- * then calm weather in which the cluster must come to agree within a bounded number of ticks.
+ * A randomized cluster run whose options, faults and requests all derive from one seed. A phase
+ * with faults is followed by a fault-free phase, in which the cluster must converge within a
+ * bounded number of ticks.
  */
 
 import { AssertionError, SeededRandom } from "@kvorum/base";
@@ -13,12 +14,12 @@ import {
 import { Cluster, type CrashPoint, type MemberOptions, type SimulatedMember } from "./cluster.ts";
 import { isQuorum } from "./cluster-invariants.ts";
 
-/** Messages on their way beyond this are lost, oldest first. */
+/** Maximum number of in-flight messages. Above it, the oldest are dropped. */
 const MAX_NETWORK = 150;
 const MAX_MEMBERS = 6;
-/** Ticks after the storm within which everybody must agree. */
+/** The number of ticks within which the cluster must converge after faults stop. */
 const CALM_ROUNDS = 400;
-/** Exchanges of messages between two ticks. */
+/** Maximum number of message rounds between two ticks. */
 const MAX_SETTLE_ROUNDS = 1000;
 
 const crashPoints: readonly CrashPoint[] = [
@@ -29,7 +30,9 @@ const crashPoints: readonly CrashPoint[] = [
 
 export interface RunResult {
   readonly counts: Cluster["counts"];
-  /** The cluster did not recover, and no correct one could have; see #canAnybodyWin. */
+  /**
+   * True if the cluster did not recover because no member can win an election. See #canAnybodyWin.
+   */
   readonly isStuck: boolean;
 }
 
@@ -41,7 +44,7 @@ class RandomRun {
   readonly #random: SeededRandom;
   readonly #cluster = new Cluster();
   readonly #shared: Omit<MemberOptions, "asyncStorageWrites">;
-  /** Pairs that cannot talk, as "from>to". */
+  /** Partitioned links, as "from>to". */
   #cut = new Set<string>();
   #serial = 0;
   readonly #dropsPercent: number;
@@ -175,7 +178,7 @@ class RandomRun {
       ConfChangeTransition.ConfChangeTransitionJointExplicit,
     ]);
     const changes: ConfChangeSingle[] = [];
-    // Sometimes none: that leaves a joint configuration.
+    // An empty change list leaves a joint configuration.
     const count = kind < 6 ? 0 : 1 + random.below(3);
     for (let i = 0; i < count; i++) changes.push(this.#change());
     this.#cluster.input(member, (node) =>
@@ -192,7 +195,7 @@ class RandomRun {
       ConfChangeType.ConfChangeRemoveNode,
     ]);
     const nodeId = BigInt(1 + random.below(MAX_MEMBERS));
-    // Whoever may be added must exist.
+    // Create the member first, because the change may add it to the cluster.
     if (this.#cluster.find(nodeId) === null) this.#cluster.add(nodeId, this.#options());
     return { type, nodeId };
   }
@@ -214,15 +217,18 @@ class RandomRun {
     if (this.#random.chance(1, 2)) this.#cluster.restart(member);
   }
 
-  /** No more faults: somebody must lead, and everybody must come to hold the same. */
+  /**
+   * Runs without faults until there is a leader and all members have converged. Returns true if the
+   * cluster is stuck.
+   */
   #calmDown(): boolean {
     const cluster = this.#cluster;
     for (const member of cluster.members) if (!member.isUp) cluster.restart(member);
     for (let round = 0; round < CALM_ROUNDS; round++) {
       this.#settle();
       const leader = cluster.leader();
-      // A leader outside its own configuration can propose nothing, and would lead for ever. As
-      // etcd does, its process ends.
+      // A leader that is not in its own configuration cannot propose, and would lead forever. Stop
+      // it, as etcd does.
       if (leader !== null && leader.core.tracker.self === null) {
         cluster.crash(leader);
         continue;
@@ -243,10 +249,10 @@ class RandomRun {
   }
 
   /**
-   * A configuration is in force from its application on, not from its place in the log. When the
-   * leader that has applied its own removal or demotion stops leading at once, the voters may
-   * still need its vote by the old configuration, which it refuses to their shorter logs. Raft as
-   * etcd has it cannot help itself out of that.
+   * Whether any member can win an election. A configuration takes effect when it is applied, not
+   * when it is appended. If a leader steps down immediately after applying its own removal or
+   * demotion, the voters may still need its vote under the old configuration. It denies that vote
+   * because their logs are shorter. etcd's Raft cannot recover from this state.
    */
   #canAnybodyWin(): boolean {
     const members = this.#cluster.members.filter(({ isUp }) => isUp);
@@ -259,7 +265,7 @@ class RandomRun {
     });
   }
 
-  /** Everything that can be done without a tick. */
+  /** Processes all work and messages that do not need a tick. */
   #settle(): void {
     const cluster = this.#cluster;
     let isBusy = true;
@@ -284,7 +290,7 @@ class RandomRun {
     }
   }
 
-  /** All members of the leader's configuration follow it, and have applied all it has. */
+  /** Whether all members in the leader's configuration follow it and have applied its whole log. */
   #isInAgreement(leader: SimulatedMember): boolean {
     const { core } = leader;
     if (core.log.applied !== core.log.lastIndex() || !core.hasCommittedInTerm()) return false;

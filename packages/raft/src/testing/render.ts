@@ -1,4 +1,4 @@
-/** Messages, entries and Readys as text. docs/spec/raft-scripts.md 6 and 7. */
+/** Formats messages, entries and Readys as strings. docs/spec/raft-scripts.md 6 and 7. */
 
 import { quoteBytes } from "@kvorum/base";
 import {
@@ -53,7 +53,7 @@ export function renderReady(ready: Ready): string {
   return text === "" ? "<empty Ready>" : `Ready MustSync=${ready.mustSync}:\n${text}`;
 }
 
-/** Everything that a Ready sends, local work behind the rest, as etcd's Ready lists it. */
+/** Returns all messages of a Ready, with local storage messages last, as in etcd's Ready. */
 export function outgoing(ready: Ready): Message[] {
   const messages = [...ready.messages];
   if (ready.storageAppend !== null) messages.push(ready.storageAppend);
@@ -127,7 +127,7 @@ export function renderSnapshot(snapshot: Snapshot): string {
   );
 }
 
-/** One line for each member, ascending. */
+/** Formats one line per member, in ascending ID order. */
 export function renderProgressMap(members: readonly Progress[]): string {
   return renderLines(members, (progress) => `${progress.id}: ${renderProgress(progress)}`);
 }

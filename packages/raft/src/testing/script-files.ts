@@ -10,16 +10,18 @@ export interface ScriptFile {
   readonly text: string;
 }
 
-/** The scripts of this package. */
+/** The directory of this package's scripts. */
 export const ownFolder = fileURLToPath(new URL("../../testdata", import.meta.url));
 
-/** Upstream's scripts, beside the repository; null where they are missing. */
+/**
+ * Returns the directory of the upstream scripts, next to the repository, or null if it is missing.
+ */
 export function upstreamFolder(): string | null {
   const folder = fileURLToPath(new URL("../../../../../shared/raft-testdata", import.meta.url));
   return existsSync(folder) ? folder : null;
 }
 
-/** The scripts in a folder by name, without hidden and backup files. */
+/** Returns the scripts in a directory, sorted by name. Skips hidden and backup files. */
 export function scriptsIn(folder: string): ScriptFile[] {
   return readdirSync(folder)
     .filter((name) => name.endsWith(".txt") && !name.startsWith("."))

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { AssertionError } from "@kvorum/base";
 import { parseScript, rewriteScript, runScript, ScriptError } from "./script.ts";
 
-test("parseScript() reads arguments, lists, input and both forms of output", () => {
+test("parseScript() reads arguments, lists, input and both output formats", () => {
   const text = [
     "# comment",
     "one bare key= key=value list=(1, (2,3),4) empty=()",
@@ -42,7 +42,7 @@ test("parseScript() reads arguments, lists, input and both forms of output", () 
   assert.equal(three!.expected, "");
 });
 
-test("parseScript() refuses what has no end", () => {
+test("parseScript() rejects unterminated lists and output blocks", () => {
   assert.throws(() => parseScript("a list=(1"), ScriptError);
   assert.throws(() => parseScript("a\n----\n----\nnever ends"), ScriptError);
 });
@@ -59,7 +59,7 @@ test("runScript() fails at the first output that differs", () => {
   );
 });
 
-test("rewriteScript() replaces outputs and nothing else", () => {
+test("rewriteScript() replaces only the outputs", () => {
   const text = "# c\n\na\n----\nold\n\n# d\nb x\ninput\n----\n\nc\n----\nsame\n";
   const run = ({ command }: { command: string }): string =>
     command === "a" ? "new\nlines" : command === "b" ? "with\n\nblank" : "same";

@@ -20,15 +20,17 @@ export interface Directive {
   readonly arguments: readonly ScriptArgument[];
   /** The lines between the directive and the separator, trimmed. */
   readonly input: string;
-  /** Ends in a newline unless it is empty. */
+  /** The expected output. Ends in a newline unless it is empty. */
   readonly expected: string;
-  /** Where the directive stands, counted from 1. */
+  /** The directive's 1-based line number. */
   readonly line: number;
-  /** The lines of the expected output with its terminator, end exclusive, counted from 0. */
+  /**
+   * The 0-based line range of the expected output, including its terminator. `end` is exclusive.
+   */
   readonly expectedLines: { readonly start: number; readonly end: number };
 }
 
-/** What a file that is no script says about itself. */
+/** Thrown for a malformed script. */
 export class ScriptError extends Error {
   override readonly name = "ScriptError";
 }
@@ -152,7 +154,7 @@ export function runScript(
   return { directivesCount: directives.length };
 }
 
-/** The script with the outputs that its directives have now. */
+/** Returns the script with each expected output replaced by the actual output. */
 export function rewriteScript(text: string, run: (directive: Directive) => string): string {
   const lines = text.split("\n");
   const result: string[] = [];

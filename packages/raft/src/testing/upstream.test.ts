@@ -48,7 +48,7 @@ for (const suite of suites) {
   const files = folder === null ? [] : scriptsIn(join(folder, suite.path));
   let directivesCount = 0;
   for (const file of files) {
-    test(`upstream script ${suite.path}/${file.name} gives its outputs`, () => {
+    test(`upstream script ${suite.path}/${file.name} produces the expected output`, () => {
       directivesCount += runScript(file, suite.start()).directivesCount;
     });
   }

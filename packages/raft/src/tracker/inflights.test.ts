@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { AssertionError, SeededRandom } from "@kvorum/base";
 import { Inflights } from "./inflights.ts";
 
-test("Inflights behaves as a list, whatever the order of adding and freeing", () => {
+test("Inflights matches a list model under random adds and frees", () => {
   const seed = 3;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 200; round++) {
@@ -35,7 +35,7 @@ test("Inflights behaves as a list, whatever the order of adding and freeing", ()
   }
 });
 
-test("add() to a full window is an assertion", () => {
+test("add() on a full window fails an assertion", () => {
   const inflights = new Inflights({ maxMessages: 1, maxBytes: 0 });
   inflights.add(1, 0);
   assert.throws(() => inflights.add(2, 0), AssertionError);

@@ -15,7 +15,7 @@ function progressAt(match: number, next: number): Progress {
   return progress;
 }
 
-test("sentEntries() in state snapshot is an assertion", () => {
+test("sentEntries() in the snapshot state fails an assertion", () => {
   const progress = progressAt(1, 2);
   progress.becomeSnapshot(9);
   assert.throws(() => progress.sentEntries(1, 0), AssertionError);
@@ -33,7 +33,7 @@ test("an empty append to a full window leaves it paused", () => {
   assert.equal(progress.next, 4);
 });
 
-test("becomeProbe() after a snapshot starts behind it, or behind what is acknowledged", () => {
+test("becomeProbe() resumes after the snapshot index or the match index, whichever is higher", () => {
   const progress = progressAt(1, 2);
   progress.becomeSnapshot(9);
   progress.becomeProbe();
@@ -44,7 +44,7 @@ test("becomeProbe() after a snapshot starts behind it, or behind what is acknowl
   assert.equal(progress.next, 13);
 });
 
-test("canBumpCommit() is false for what the follower cannot use yet", () => {
+test("canBumpCommit() is false for a commit index that the follower cannot use yet", () => {
   const progress = progressAt(5, 6);
   progress.sentCommit = 4;
   assert.equal(progress.canBumpCommit(4), false);
@@ -53,7 +53,7 @@ test("canBumpCommit() is false for what the follower cannot use yet", () => {
   assert.equal(progress.canBumpCommit(9), false);
 });
 
-test("renderProgress() names what is unusual, in etcd's order", () => {
+test("renderProgress() lists non-default flags in etcd's order", () => {
   const progress = progressAt(1, 2);
   progress.becomeReplicate();
   progress.isLearner = true;

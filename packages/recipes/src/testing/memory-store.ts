@@ -10,14 +10,14 @@ export class MemoryStore {
   revision = 1;
   /** The start key of each open watch. */
   readonly watchedKeys: string[] = [];
-  /** In order of creation. */
+  /** Key-value pairs, in creation order. */
   readonly #kvs = new Map<string, mvccpb.KeyValue>();
   readonly #history: mvccpb.Event[] = [];
   readonly #wakeWatchers = new Set<() => void>();
   #compactRevision = 0;
   #areWatchesCanceled = false;
 
-  /** In order of creation. */
+  /** The keys, in creation order. */
   get keys(): string[] {
     return [...this.#kvs.keys()];
   }
@@ -63,7 +63,7 @@ export class MemoryStore {
     this.#notify();
   }
 
-  /** Returns the calls of one caller, who cancels with `signal`. */
+  /** Returns a RecipeCalls for one caller. Aborting `signal` cancels its calls. */
   calls(signal: AbortSignal = new AbortController().signal): RecipeCalls {
     const call = async <T>(action: () => T): Promise<T> => {
       signal.throwIfAborted();

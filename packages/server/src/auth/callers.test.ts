@@ -25,9 +25,10 @@ function memberWithRoot(
 const put = etcdserverpb.encodePutRequest({ key: new Uint8Array([107]) });
 const login = etcdserverpb.encodeAuthenticateRequest({ name: "root", password: "pw" });
 
-test("a call whose token rests on an entry of the future waits for it", async () => {
+test("a call waits if its token's entry has not been applied yet", async () => {
   const member = memberWithRoot();
-  // Another member was asked for the token; its entry comes here only with the read index.
+  // Another member issued the token. This member applies its entry only while waiting for the read
+  // index.
   const metadata = { token: `abc.${member.store.appliedIndex}` };
   let barriers = 0;
   member.afterReadIndex = (callback) => {
@@ -41,10 +42,10 @@ test("a call whose token rests on an entry of the future waits for it", async ()
     const record = await member.call(path, put, { metadata });
     assert.deepEqual([record.status, record.errorText], [0, ""]);
   }
-  assert.equal(barriers, 1, "the second call knows the token");
+  assert.equal(barriers, 1, "the token is already known on the second call");
 });
 
-test("a certificate without a common name is somebody, who may do nothing", async () => {
+test("a certificate without a common name is authenticated but has no permissions", async () => {
   const member = memberWithRoot({ trustsCertificates: true });
   const range = etcdserverpb.encodeRangeRequest({ key: new Uint8Array([107]) });
   const textFor = async (path: string, request: Uint8Array, side: object): Promise<string> =>
@@ -56,7 +57,7 @@ test("a certificate without a common name is somebody, who may do nothing", asyn
   }
 });
 
-test("a certificate's user writes on while auth is being enabled", async () => {
+test("a certificate user's write succeeds while auth is being enabled", async () => {
   const member = memberWithRoot({ trustsCertificates: true });
   const root = member.store.auth.rootCaller;
   const putDuringEnable = async (side: object): Promise<string> => {
@@ -69,13 +70,13 @@ test("a certificate's user writes on while auth is being enabled", async () => {
     await putDuringEnable({ tlsCommonName: "stranger" }),
     "etcdserver: permission denied",
   );
-  // Go's client logs in again, and repeats the request.
+  // On this error, Go's client logs in again and retries the request.
   const withToken = { tlsCommonName: "stranger", metadata: { token: "abc.1" } };
   assert.equal(await putDuringEnable(withToken), "etcdserver: user name is empty");
   assert.equal(await putDuringEnable({}), "etcdserver: user name is empty");
 });
 
-test("logging in, and a write with a new token, wait for the next leader", async () => {
+test("Authenticate and a write with a new token are retried after a leader change", async () => {
   const member = memberWithRoot();
   member.canReadNow = false;
   const metadata = { token: `abc.${member.store.appliedIndex}` };
@@ -105,7 +106,7 @@ test("logging in, and a write with a new token, wait for the next leader", async
   );
 });
 
-test("a bogus token of the future is refused after one read index, on streams too", async () => {
+test("a bogus token with a future index is rejected after one read index, on streams too", async () => {
   const member = memberWithRoot();
   let barriers = 0;
   member.afterReadIndex = (callback) => {
@@ -126,7 +127,7 @@ test("a bogus token of the future is refused after one read index, on streams to
   );
 });
 
-test("Authenticate gives a token that works, and refuses what etcd refuses", async () => {
+test("Authenticate returns a working token, and rejects the same requests as etcd", async () => {
   const member = new ServedMemberAlone();
   const path = "/etcdserverpb.Auth/Authenticate";
   const off = await member.call(path, login);
@@ -155,7 +156,7 @@ test("Authenticate gives a token that works, and refuses what etcd refuses", asy
   assert.equal(written.status, 0);
 });
 
-test("Authenticate verifies again where users changed while it worked", async () => {
+test("Authenticate verifies the password again if users changed concurrently", async () => {
   const member = memberWithRoot();
   member.beforeApply = () => {
     const request = {
@@ -172,7 +173,7 @@ test("Authenticate verifies again where users changed while it worked", async ()
   assert.match(record.errorText, /authentication failed/);
 });
 
-test("names of users and roles are as long as keys of etcd's database may be", async () => {
+test("user and role names are limited to the maximum key size of etcd's database", async () => {
   const member = new ServedMemberAlone();
   const add = async (name: string): Promise<readonly string[]> => {
     const user = etcdserverpb.encodeAuthUserAddRequest({ name, password: "pw" });
@@ -188,7 +189,7 @@ test("names of users and roles are as long as keys of etcd's database may be", a
   assert.equal(member.effects, 2);
 });
 
-test("passwords enter the log hashed, and in clear only while a member of 3.4 must read them", async () => {
+test("passwords are hashed in the log, and in plaintext only while a 3.4 member must read them", async () => {
   const member = new ServedMemberAlone();
   const proposed: etcdserverpb.AuthUserAddRequest[] = [];
   const { apply } = member;

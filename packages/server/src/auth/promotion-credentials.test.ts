@@ -8,13 +8,13 @@ import { noTokens } from "./signed-tokens.ts";
 
 const promotion = etcdserverpb.encodeMemberPromoteRequest({ ID: 7n });
 
-/** A follower that asks itself as the leader. */
+/** A follower that forwards promotions to itself, acting as the leader too. */
 class Forwarding extends ServedMemberAlone {
   passed: string | null = null;
 
   override async promote(_id?: bigint, credentials?: () => Promise<string>): Promise<[]> {
     this.passed = await credentials!();
-    assert.equal(await credentials!(), this.passed, "one token for all tries");
+    assert.equal(await credentials!(), this.passed, "all attempts use the same token");
     await checkPromotion(this, this.passed);
     return [];
   }
@@ -38,11 +38,11 @@ class Forwarding extends ServedMemberAlone {
   }
 }
 
-test("the leader lets administrators alone promote, however the member that was asked knew them", async () => {
+test("the leader lets only administrators promote, however the forwarding member authenticated them", async () => {
   for (const options of [{}, { tokens: noTokens }]) {
     const member = new Forwarding({ trustsCertificates: true, ...options });
     assert.equal(await member.promoteAs({}), "");
-    assert.equal(member.passed, "", "without auth nobody is asked");
+    assert.equal(member.passed, "", "no credentials are forwarded while auth is disabled");
     await checkPromotion(member, "");
 
     await member.enableAuth();
@@ -58,7 +58,7 @@ test("the leader lets administrators alone promote, however the member that was 
   }
 });
 
-test("a caller's own token is passed on, and those of others are refused", async () => {
+test("a caller's token is forwarded, and tokens of non-administrators are rejected", async () => {
   const member = new Forwarding();
   await member.enableAuth();
   const logIn = async (name: string): Promise<string> => {

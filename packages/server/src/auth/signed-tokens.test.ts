@@ -24,7 +24,7 @@ const pairs: readonly (readonly [algorithm: string, pair: Pair])[] = [
 const pem = (key: KeyObject): Uint8Array =>
   Buffer.from(key.export({ format: "pem", type: key.type === "private" ? "pkcs8" : "spki" }));
 
-/** From the flag's text, with files of these names. */
+/** Creates SignedTokens from a flag value, reading key files from `files`. */
 function tokensOf(
   flag: string,
   files: Readonly<Record<string, Uint8Array>>,
@@ -41,7 +41,7 @@ function tokensOf(
 
 const invalid = { code: "InvalidAuthToken" };
 
-test("a token of each algorithm names its user, at a member that can only verify too", () => {
+test("a token of each algorithm identifies its user, also on a verify-only member", () => {
   for (const [algorithm, { privateKey, publicKey }] of pairs) {
     const files = { private: pem(privateKey), public: pem(publicKey) };
     const issuer = tokensOf(`jwt,sign-method=${algorithm},priv-key=private`, files);
@@ -63,14 +63,14 @@ test("a token of each algorithm names its user, at a member that can only verify
   }
 });
 
-test("a key that is too small for its algorithm is refused before anybody logs in", () => {
+test("a key that is too small for its algorithm is rejected at startup", () => {
   const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 1024 });
   const small = { private: pem(privateKey) };
   assert.ok(tokensOf("jwt,sign-method=PS256,priv-key=private", small).issue("ann", 1));
   assert.throws(() => tokensOf("jwt,sign-method=PS512,priv-key=private", small), TokenOptionsError);
 });
 
-test("the header chooses nothing: another algorithm, none, or the public key as a secret", () => {
+test("the token header cannot select another algorithm, none, or the public key as an HMAC secret", () => {
   const files = { private: pem(rsa.privateKey), public: pem(rsa.publicKey) };
   const tokens = tokensOf("jwt,sign-method=RS256,priv-key=private,pub-key=public", files);
   const part = (value: object): string => Buffer.from(JSON.stringify(value)).toString("base64url");
@@ -92,7 +92,7 @@ test("the header chooses nothing: another algorithm, none, or the public key as 
   assert.throws(() => tokens.callerOf(forged), invalid);
 });
 
-test("what is no token is refused, and nothing else is thrown", () => {
+test("malformed tokens are rejected with InvalidAuthToken and no other error", () => {
   const tokens = tokensOf("jwt,sign-method=HS256,priv-key=s", { s: Buffer.from("secret") });
   const sealed = (head: string, body: string): string => {
     const text = `${Buffer.from(head).toString("base64url")}.${Buffer.from(body).toString("base64url")}`;
@@ -127,7 +127,7 @@ test("what is no token is refused, and nothing else is thrown", () => {
   for (const token of bad) assert.throws(() => tokens.callerOf(token), invalid, token);
 });
 
-test("a token ends when it says, and using it does not renew it", () => {
+test("a token expires after its TTL, and using it does not renew it", () => {
   const clock = { wallMs: 1_000_000 };
   const secret = { s: Buffer.from("secret") };
   const tokens = tokensOf("jwt,sign-method=HS512,priv-key=s,ttl=10s", secret, clock);
@@ -144,7 +144,7 @@ test("a token ends when it says, and using it does not renew it", () => {
   assert.throws(() => usual.callerOf(five), invalid);
 });
 
-test("options that do not fit are refused", () => {
+test("invalid options are rejected", () => {
   const files = {
     rsa: pem(rsa.privateKey),
     p256: pem(curve("prime256v1").privateKey),
@@ -192,7 +192,7 @@ test("a public key that does not belong to the private key is rejected", () => {
   }
 });
 
-test("a member with signed tokens gives them out, takes no others, and finds old ones stale", async () => {
+test("a member with signed tokens issues them, rejects simple tokens, and detects stale ones", async () => {
   const signedTokens = tokensOf("jwt,sign-method=HS256,priv-key=s", { s: Buffer.from("secret") });
   const member = new ServedMemberAlone({ tokens: signedTokens });
   const { auth } = member.store;
@@ -219,7 +219,7 @@ test("a member with signed tokens gives them out, takes no others, and finds old
   const textOf = async (path: string, by: string): Promise<string> =>
     (await member.call(path, put, { metadata: { token: by } })).errorText;
   assert.equal(await textOf("/etcdserverpb.KV/Put", token), "");
-  // The log has assigned a simple token, which counts for nothing here.
+  // The log entry also assigned a simple token, which this member must not accept.
   const simple = `tokena.${member.store.appliedIndex - 2}`;
   assert.ok(auth.tokens.isKnown(simple));
   assert.equal(await textOf("/etcdserverpb.KV/Put", simple), "etcdserver: invalid auth token");
@@ -230,7 +230,7 @@ test("a member with signed tokens gives them out, takes no others, and finds old
   }
 });
 
-test("with no provider nobody logs in and no token is valid", async () => {
+test("without a token provider, login fails and no token is valid", async () => {
   const member = new ServedMemberAlone({ tokens: noTokens });
   const { auth } = member.store;
   const apply = (field: number, request: Uint8Array): void =>

@@ -47,7 +47,7 @@ function settings(fields: Partial<BootstrapConfig> & { own: string }): Bootstrap
 const initial = settings({ own: "http://127.0.0.1:1" });
 const joiner = settings({ own: "http://127.0.0.1:1", initialClusterState: "existing" });
 
-test("newBootstrap() derives the ids of a lone default member as etcd does", () => {
+test("newBootstrap() derives the same IDs as etcd for a single default member", () => {
   const bootstrap = newBootstrap({
     name: "default",
     initialCluster: "default=http://localhost:2380",
@@ -57,7 +57,7 @@ test("newBootstrap() derives the ids of a lone default member as etcd does", () 
   assert.equal(bootstrap.clusterId, 0xcdf818194e3a8c32n);
 });
 
-test("newBootstrap() gives all initial members the same cluster, in order of the ids", () => {
+test("newBootstrap() gives all initial members the same cluster, sorted by ID", () => {
   const [a, b] = ["a", "b"].map((name) => newBootstrap({ ...initial, name }));
   assert.equal(a!.clusterId, b!.clusterId);
   assert.deepEqual(a!.members, b!.members);
@@ -71,7 +71,7 @@ test("newBootstrap() gives all initial members the same cluster, in order of the
   assert.notEqual(other.clusterId, a!.clusterId);
 });
 
-test("unfinishedBootstrap() is null, and refuses nothing, where the settings bootstrap no cluster", () => {
+test("unfinishedBootstrap() returns null instead of throwing if the settings do not bootstrap a cluster", () => {
   assert.deepEqual(unfinishedBootstrap(initial), newBootstrap(initial));
   assert.equal(unfinishedBootstrap(joiner), null);
   for (const initialCluster of ["", "a", "a=http://h", "a=http://127.0.0.1:1/", "b=http://h:1"]) {
@@ -79,7 +79,7 @@ test("unfinishedBootstrap() is null, and refuses nothing, where the settings boo
   }
 });
 
-test("decideBootstrap() asks every other member once, for a second, when nobody answers", async () => {
+test("decideBootstrap() queries each unresponsive peer once, with a one-second timeout", async () => {
   const { requests, decide, lines } = world();
   assert.deepEqual(await decide(initial), newBootstrap(initial));
   assert.deepEqual(requests.asked, ["members http://127.0.0.1:2", "members http://127.0.0.1:3"]);
@@ -87,13 +87,13 @@ test("decideBootstrap() asks every other member once, for a second, when nobody 
   assert.deepEqual(lines, []);
 });
 
-test("decideBootstrap() asks nobody when the member stands alone", async () => {
+test("decideBootstrap() sends no requests for a single-member cluster", async () => {
   const { requests, decide } = world();
   await decide(settings({ own: "http://127.0.0.1:1", initialCluster: "a=http://127.0.0.1:1" }));
   assert.deepEqual(requests.asked, []);
 });
 
-test("decideBootstrap() refuses to bootstrap what has long been running with this member", async () => {
+test("decideBootstrap() rejects a member that has already been bootstrapped", async () => {
   const { requests, decide, lines } = world();
   const { memberId: ID, clusterId } = newBootstrap(initial);
   let clientURLs = ["http://127.0.0.1:9"];
@@ -110,7 +110,7 @@ test("decideBootstrap() refuses to bootstrap what has long been running with thi
   assert.notEqual(await decide(initial), null);
 });
 
-test("decideBootstrap() refuses although the first member that answers does not know yet", async () => {
+test("decideBootstrap() rejects a bootstrapped member even if the first peer is not yet aware of it", async () => {
   const { requests, decide } = world();
   const { memberId: ID, clusterId } = newBootstrap(initial);
   const respond = (clientURLs: string[]) => ({
@@ -121,7 +121,7 @@ test("decideBootstrap() refuses although the first member that answers does not 
   assert.equal(await decide(initial), null);
 });
 
-test("decideBootstrap() refuses what the initial cluster does not agree with", async () => {
+test("decideBootstrap() rejects settings that conflict with the initial cluster", async () => {
   const rejections: readonly (readonly [Partial<BootstrapConfig>, string])[] = [
     [{ name: "x" }, `couldn't find local name "x" in the initial cluster configuration`],
     [
@@ -176,14 +176,14 @@ test("decideBootstrap() refuses what the initial cluster does not agree with", a
   ]);
 });
 
-test("decideBootstrap() lets names differ that lead to the same address", async () => {
+test("decideBootstrap() accepts different host names that resolve to the same address", async () => {
   const initialCluster = "a=http://one:1,b=http://two:2";
   const own = "http://127.0.0.1:1";
   const { decide } = world({ one: "127.0.0.1" });
   assert.notEqual(await decide(settings({ own, initialCluster })), null);
 });
 
-test("decideBootstrap() names the URL whose host has no address", async () => {
+test("decideBootstrap() names the URL whose host does not resolve", async () => {
   const initialCluster = "a=http://one:1,b=http://two:2";
   const requested = world();
   assert.equal(
@@ -195,7 +195,7 @@ test("decideBootstrap() names the URL whose host has no address", async () => {
 
 const CLUSTER_ID = 0xcdf818194e3a8c32n;
 
-/** A cluster of a (10), b (20) and c (30), of which a has not started. */
+/** Simulates a cluster of members a (10), b (20) and c (30), in which a has not started. */
 function runningCluster(requests: FakePeerRequests, change: Partial<PeerMembership> = {}): void {
   const membership: PeerMembership = {
     clusterId: CLUSTER_ID,
@@ -231,7 +231,7 @@ async function refusalOf(requested: World, config: BootstrapConfig = joiner): Pr
   return rejection!;
 }
 
-test("decideBootstrap() takes the ids of the cluster that the member joins", async () => {
+test("decideBootstrap() adopts the IDs of the cluster that the member joins", async () => {
   const { requests, decide, lines } = world();
   runningCluster(requests);
   const bootstrap = await decide(joiner);
@@ -256,7 +256,7 @@ test("decideBootstrap() takes the ids of the cluster that the member joins", asy
   assert.deepEqual(lines, []);
 });
 
-test("decideBootstrap() refuses to join as a member that any other one knows as started", async () => {
+test("decideBootstrap() rejects a join if any peer reports that the member has already started", async () => {
   const requested = world();
   runningCluster(requested.requests);
   const started = fakeMember({
@@ -272,7 +272,7 @@ test("decideBootstrap() refuses to join as a member that any other one knows as 
   assert.equal(await refusalOf(requested), "member a has already been bootstrapped");
 });
 
-test("decideBootstrap() joins whatever the member advertises, and by resolved names", async () => {
+test("decideBootstrap() matches members by resolved address and ignores advertised URLs when joining", async () => {
   const { requests, decide } = world({ two: "127.0.0.1" });
   runningCluster(requests);
   requests.answers.set("http://two:2", requests.answers.get("http://127.0.0.1:2")!);
@@ -285,7 +285,7 @@ test("decideBootstrap() joins whatever the member advertises, and by resolved na
   assert.equal(bootstrap?.memberId, 10n);
 });
 
-test("decideBootstrap() joins beside members whose names have no address any more", async () => {
+test("decideBootstrap() joins even if other members' names no longer resolve", async () => {
   const { requests, decide } = world();
   const urls = ["http://one:1", "http://gone:2", "http://127.0.0.1:3"];
   runningCluster(requests, {
@@ -295,7 +295,7 @@ test("decideBootstrap() joins beside members whose names have no address any mor
   assert.equal((await decide({ ...joiner, initialCluster }))?.memberId, 1n);
 });
 
-test("decideBootstrap() asks on, in order, when a member does not answer the joiner", async () => {
+test("decideBootstrap() queries the next member if one does not respond during a join", async () => {
   const requested = world();
   runningCluster(requested.requests);
   requested.requests.answers.delete("http://127.0.0.1:2");
@@ -308,7 +308,7 @@ test("decideBootstrap() asks on, in order, when a member does not answer the joi
   assert.match(requested.lines[1]!, /^warn: failed to reach the peer URL: /);
 });
 
-test("decideBootstrap() refuses to join when nobody answers, or knows no member", async () => {
+test("decideBootstrap() rejects a join if no peer responds or the member list is empty", async () => {
   assert.equal(
     await refusalOf(world()),
     "cannot fetch cluster info from peer urls: " +
@@ -323,7 +323,7 @@ test("decideBootstrap() refuses to join when nobody answers, or knows no member"
   );
 });
 
-test("decideBootstrap() refuses a join whose members do not pair up", async () => {
+test("decideBootstrap() rejects a join if the member lists do not match", async () => {
   const fewer = world();
   runningCluster(fewer.requests, {
     members: [
@@ -356,7 +356,7 @@ test("decideBootstrap() refuses a join whose members do not pair up", async () =
   );
 });
 
-test("decideBootstrap() joins only a cluster whose version this release can have", async () => {
+test("decideBootstrap() joins only a cluster with a compatible version", async () => {
   const window: readonly (readonly [string | null, boolean, boolean])[] = [
     ["3.7.0", false, true],
     ["3.6.0", false, true],
@@ -389,7 +389,7 @@ test("decideBootstrap() joins only a cluster whose version this release can have
   }
 });
 
-test("decideBootstrap() refuses to join when no member tells its version", async () => {
+test("decideBootstrap() rejects a join if no member reports its version", async () => {
   const requested = world();
   runningCluster(requested.requests);
   const { members } = requested.requests.answers.get("http://127.0.0.1:2")!;
@@ -398,7 +398,7 @@ test("decideBootstrap() refuses to join when no member tells its version", async
   assert.equal(await refusalOf(requested), "incompatible with current running cluster");
 });
 
-test("decideBootstrap() refuses a cluster with more learners than allowed", async () => {
+test("decideBootstrap() rejects a cluster with more learners than allowed", async () => {
   const requested = world();
   runningCluster(requested.requests, {
     members: [

@@ -10,7 +10,7 @@ function pauseOf(time: FakeTime): (durationMs: number) => Promise<void> {
   return (durationMs) => new Promise((passed) => void time.after(durationMs, passed));
 }
 
-test("retryingResolver() asks again each second until the name has an address", async () => {
+test("retryingResolver() retries every second until the name resolves", async () => {
   const time = new FakeTime();
   const { log, lines } = recordLog();
   let requested = 0;
@@ -27,7 +27,7 @@ test("retryingResolver() asks again each second until the name has an address", 
   assert.deepEqual(lines, [line, line]);
 });
 
-test("retryingResolver() gives up after 30 s, which all names share", async () => {
+test("retryingResolver() fails after a 30 s timeout that all names share", async () => {
   const time = new FakeTime();
   const { log } = recordLog();
   const lookup = (): Promise<string> => Promise.reject(UNKNOWN);

@@ -84,5 +84,5 @@ test("a certificate with the chart's DNS names passes the peer address check", a
     addresses: async () => ["10.96.0.1"],
   };
   await checkAddressByName(client, "10.244.0.7", resolver, new AbortController().signal);
-  assert.ok(names.includes("*.etcd-peers.prod.svc"), "the members' own URLs");
+  assert.ok(names.includes("*.etcd-peers.prod.svc"), "the names cover the members' URLs");
 });

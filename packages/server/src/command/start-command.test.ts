@@ -8,12 +8,12 @@ interface Start {
   readonly log: string;
 }
 
-/** What a start says on this system. */
+/** Returns the exit code and log of a startup on the given operating system. */
 function startOn(operatingSystem: string, ...flags: readonly string[]): Start {
   return startWith("", operatingSystem, ...flags);
 }
 
-/** The same where the configuration file holds this text. */
+/** Like `startOn`, with `file` as the contents of the configuration file. */
 function startWith(file: string, operatingSystem: string, ...flags: readonly string[]): Start {
   let log = "";
   const decision = decideStart({
@@ -31,14 +31,14 @@ function startWith(file: string, operatingSystem: string, ...flags: readonly str
   return { exitCode: decision.action === "exit" ? decision.exitCode : 0, log };
 }
 
-test("decideStart() refuses Windows, and says what to do instead", () => {
+test("decideStart() rejects Windows and suggests WSL", () => {
   const { exitCode, log } = startOn("win32");
   assert.equal(exitCode, 1);
   assert.match(log, /"error":"members run on Linux and macOS; on Windows run them in WSL"/);
   assert.equal(startOn("darwin").exitCode, 0);
 });
 
-test("decideStart() lets a proxy listen without a URL to advertise", () => {
+test("decideStart() lets a proxy listen without an advertised URL", () => {
   const listen = "--listen-client-urls=http://127.0.0.1:1";
   const refused = startOn("linux", listen);
   assert.equal(refused.exitCode, 1);
@@ -46,17 +46,17 @@ test("decideStart() lets a proxy listen without a URL to advertise", () => {
   assert.equal(startOn("linux", listen, "--proxy=on").exitCode, 0);
 });
 
-test("decideStart() keeps all history where the retention is empty", () => {
+test("decideStart() keeps all history if the retention is empty", () => {
   assert.equal(startOn("linux", "--auto-compaction-retention=").exitCode, 0);
 });
 
-test("decideStart() names the key of the file whose value is refused", () => {
+test("decideStart() names the configuration file key whose value is invalid", () => {
   const { exitCode, log } = startWith("feature-gates: Foo", "linux", "--config-file=etcd.yml");
   assert.equal(exitCode, 1);
   assert.match(log, /"error":"missing bool value for Foo","key":"feature-gates"/);
 });
 
-test("decideStart() shows no password of the command line in the log", () => {
+test("decideStart() redacts command-line passwords in the log", () => {
   const { log } = startOn(
     "linux",
     ...["--discovery", "http://joe:hunter2@10.0.0.1:2379/v2/keys/found"],

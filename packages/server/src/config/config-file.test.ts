@@ -19,7 +19,7 @@ function refusal(text: string): string {
   return "accepted";
 }
 
-test("parseConfigFile() reads every kind of value in the types of etcd's file", () => {
+test("parseConfigFile() reads every kind of value using the types of etcd's configuration file", () => {
   const { settings } = parseConfigFile(`
 name: infra0
 Heartbeat-Interval: 50
@@ -79,7 +79,7 @@ discovery-config:
   assert.equal(settings["discovery-user"], "u");
 });
 
-test("the file restricts clients by certificate in ways that no flag does", () => {
+test("the file supports client certificate restrictions that have no flag", () => {
   const { settings } = parseConfigFile(`
 client-transport-security: {allowed-cn: [a, b], skip-client-san-verification: true}
 `);
@@ -161,7 +161,7 @@ test("parseConfigFile() rejects wrong types with etcd's messages", () => {
   for (const [text, message] of cases) assert.equal(refusal(text), message, text);
 });
 
-test("parseConfigFile() survives alias bombs, deep nesting and odd keys", () => {
+test("parseConfigFile() handles alias bombs, deep nesting and unusual keys", () => {
   const bomb = [
     "a: &a [x,x,x,x,x,x,x,x,x,x]",
     ...Array.from({ length: 12 }, (_unused, i) => {
@@ -189,7 +189,7 @@ test("readConfigFile() names a file that is missing and rejects one that is too 
   });
 });
 
-test("parseConfigFile() never throws anything but its own errors", () => {
+test("parseConfigFile() throws only ConfigFileError or ValueError", () => {
   const seed = 20261120;
   const line = fc.oneof(
     fc.string({ maxLength: 40 }),

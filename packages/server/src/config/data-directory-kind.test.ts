@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { Logger } from "@kvorum/telemetry";
 import { dataDirectoryRefusal } from "./data-directory-kind.ts";
 
-test("dataDirectoryRefusal() tells members, proxies and strangers apart", (t) => {
+test("dataDirectoryRefusal() distinguishes member, proxy and unrelated directories", (t) => {
   const root = mkdtempSync(join(tmpdir(), "kvorum-kind-"));
   t.after(() => rmSync(root, { recursive: true, force: true }));
   const lines: string[] = [];

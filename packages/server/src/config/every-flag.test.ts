@@ -1,9 +1,9 @@
 /**
- * Every flag, variable and key of the configuration file: what is asked for must arrive where it
- * counts, be refused, or be answered with a warning. Nothing is accepted in silence.
+ * Checks that every flag, environment variable and configuration file key takes effect, is
+ * rejected, or logs a warning. No setting may be silently ignored.
  *
- * Where a setting arrives is read from the sources: a property that only the configuration itself
- * mentions reaches nobody.
+ * Usage is determined by searching the source. A property that only the configuration code mentions
+ * is considered unused.
  */
 
 import assert from "node:assert/strict";
@@ -23,7 +23,10 @@ import { unsupportedRefusal } from "./unsupported.ts";
 
 const packages = fileURLToPath(new URL("../../..", import.meta.url));
 
-/** All source of some packages but tests, and but files that only carry settings along. */
+/**
+ * Returns the source of the named packages, excluding tests and the `carriers`, which only pass
+ * settings along.
+ */
 function sourceOf(names: readonly string[], carriers: readonly string[]): string {
   const read = (folder: string): string =>
     readdirSync(folder, { withFileTypes: true })
@@ -47,18 +50,18 @@ const handedOn = readFileSync(join(packages, "server/src/member/member-settings.
 const mentions = (source: string, word: string): boolean =>
   new RegExp(`\\b${word}\\b`).test(source);
 
-/** Whether anybody acts on `config.<path>`. */
+/** Whether any code uses `config.<path>`. */
 function isUsed(path: string): boolean {
   const name = path.split(".").at(-1)!;
   if (mentions(users, name)) return true;
   for (const [, key, value] of handedOn.matchAll(/(\w+): ([^\n]*)/g)) {
     if (mentions(value!, name) && mentions(member, key!)) return true;
   }
-  // Handed to a function there, which makes a policy of it.
+  // The setting may also be read by a function that derives a policy from it.
   return new RegExp(`function [^]*config\\.${name}`).test(handedOn);
 }
 
-/** A value other than the default, as the command line has it. */
+/** A non-default value for each kind of flag, in command-line syntax. */
 const samples: { readonly [K in FlagKind]?: string } = {
   boolean: "true",
   uint: "7",
@@ -94,7 +97,10 @@ function sampleOf(flag: FlagName): string {
   return ownSamples[flag] ?? samples[kind]!;
 }
 
-/** What is decided before there is a configuration: the log, the file, the version. */
+/**
+ * Flags that are handled before the configuration is built: logging, the configuration file and the
+ * version.
+ */
 const ofTheStart: ReadonlySet<FlagName> = new Set<FlagName>([
   ...(["config-file", "version"] as const),
   ...(["logger", "log-outputs", "log-format", "enable-log-rotation"] as const),
@@ -107,7 +113,7 @@ function drafted(flag: FlagName, text: string): SettingsDraft {
   return result.draft;
 }
 
-/** Paths of the properties that differ. */
+/** Returns the paths of the properties that differ. */
 function differences(a: object, b: object, path = ""): string[] {
   return Object.entries(a).flatMap(([key, value]) => {
     const other = (b as { readonly [name: string]: unknown })[key];
@@ -121,14 +127,14 @@ function differences(a: object, b: object, path = ""): string[] {
 }
 
 for (const flag of flagNames) {
-  test(`--${flag} has an effect, a refusal or a warning`, () => {
+  test(`--${flag} takes effect, is rejected or logs a warning`, () => {
     const draft = drafted(flag, sampleOf(flag));
     const notices = draft.settle();
     if (ofTheStart.has(flag)) {
       const start = sourceOf(["server"], ["flags.ts", "config-file.ts"]);
       assert.ok(
         start.includes(`"${flag}"`) || start.includes(`settings.${flag}`),
-        "nobody reads it",
+        "the flag is never read",
       );
       return;
     }
@@ -140,12 +146,12 @@ for (const flag of flagNames) {
       toServerConfig({ ...draft.settings, ...beside }),
       toServerConfig({ ...defaults(), ...beside }),
     );
-    assert.notDeepEqual(changed, [], "the configuration is the same with it");
-    // Some are derived from others, for those who want them so.
+    assert.notDeepEqual(changed, [], "the flag does not change the configuration");
+    // Some properties are derived from others for convenience, so only one has to be used.
     assert.ok(changed.some(isUsed), `nobody uses config.${changed.join(", ")}`);
   });
 
-  test(`${environmentName(flag)} says the same as --${flag}`, () => {
+  test(`${environmentName(flag)} is equivalent to --${flag}`, () => {
     if (flag === "version") return;
     const text = sampleOf(flag);
     const result = parseArguments([]);
@@ -177,10 +183,10 @@ function defaults(): SettingsDraft["settings"] {
 }
 
 for (const gate of Object.keys(featureGates) as FeatureGate[]) {
-  test(`feature gate ${gate} has an effect, or a warning`, () => {
+  test(`feature gate ${gate} takes effect or logs a warning`, () => {
     const draft = drafted("feature-gates", `${gate}=true`);
     const isSaid = draft.settle().some(({ message }) => message.includes(gate));
     assert.equal(isSaid, gatesWithoutEffect[gate] !== undefined);
-    if (!isSaid) assert.ok(isUsed(`featureGates.${gate}`), "nobody looks at it");
+    if (!isSaid) assert.ok(isUsed(`featureGates.${gate}`), "the gate is never read");
   });
 }

@@ -46,7 +46,7 @@ function refused(...argv: readonly string[]): string {
   return result.outcome === "error" ? result.message : result.outcome;
 }
 
-test("every flag is accepted with one and two dashes, glued and apart, and by its variable", () => {
+test("every flag is accepted with one or two dashes, with = or a space, and as an environment variable", () => {
   // The flags of etcd, plus --nice and --in-memory.
   assert.equal(flagNames.length, 123 + 2);
   for (const name of flagNames) {
@@ -65,7 +65,7 @@ test("every flag is accepted with one and two dashes, glued and apart, and by it
   }
 });
 
-test("a flag of URLs that has none leaves the default in force", () => {
+test("an empty URL flag keeps the default", () => {
   const { settings } = parsed("--listen-client-urls=", "--listen-peer-urls", "");
   assert.equal(settings["listen-client-urls"][0]!.text, "http://localhost:2379");
   assert.equal(settings["listen-peer-urls"][0]!.text, "http://localhost:2380");
@@ -79,13 +79,13 @@ test("every older flag is accepted, and maps to a flag that exists", () => {
       text ?? (flag.means === "flag" && flag.convert !== undefined ? "h:1" : undefined) ?? "1";
     const result = parseArguments([`--${name}=${value}`]);
     if (result.outcome === "error") {
-      // Durations do not take bare numbers.
+      // Durations require a unit.
       assert.equal(parseArguments([`--${name}=1s`]).outcome, "parsed", name);
     }
   }
 });
 
-test("experimental spellings set today's flag with one warning; today's name wins", () => {
+test("experimental flags set the current flag with one warning, and the current name takes precedence", () => {
   const draft = parsed("--experimental-warning-apply-duration=7s", "--bind-addr", "127.0.0.1:9");
   const notices = draft.settle();
   assert.equal(draft.settings["warning-apply-duration"], 7000);
@@ -106,7 +106,7 @@ test("experimental spellings set today's flag with one warning; today's name win
   assert.equal(gate.settings["log-level"], "debug");
 });
 
-test("deprecated flags warn in etcd's words, however they were set", () => {
+test("deprecated flags log etcd's warning, whether set by flag or environment variable", () => {
   const draft = parsed("--v2-deprecation=gone");
   applyEnvironment(draft, { ETCD_MAX_SNAPSHOTS: "7" });
   assert.deepEqual(
@@ -118,7 +118,7 @@ test("deprecated flags warn in etcd's words, however they were set", () => {
   );
 });
 
-test("parsing follows Go: last wins, booleans need =, stops at a word or --, shows one dash", () => {
+test("parsing follows Go: last value wins, booleans need =, a positional argument or -- stops it, errors show one dash", () => {
   assert.equal(parsed("--name=a", "-name", "b").settings.name, "b");
   const stray = parseArguments(["--pre-vote", "false", "--name=x"]);
   assert.ok(stray.outcome === "parsed");
@@ -147,7 +147,7 @@ test("parsing follows Go: last wins, booleans need =, stops at a word or --, sho
   assert.equal(refused("--__proto__=1"), "flag provided but not defined: -__proto__");
 });
 
-test("repeats of feature-gates add up, other lists are replaced", () => {
+test("repeated --feature-gates flags accumulate, while other lists are replaced", () => {
   const draft = parsed(
     "--feature-gates=LeaseCheckpoint=true",
     "--feature-gates=PriorityRequest=1",
@@ -161,7 +161,7 @@ test("repeats of feature-gates add up, other lists are replaced", () => {
   assert.deepEqual(draft.settings["log-outputs"], ["a", "stdout"]);
 });
 
-test("feature gates: stages, own switches and the dependency", () => {
+test("feature gates support stage-wide switches, individual overrides and dependencies", () => {
   const all = resolveGates(parseGateSwitches("AllAlpha=true, LeaseCheckpoint = false"));
   for (const [name, gate] of Object.entries(featureGates)) {
     const expected = name === "LeaseCheckpoint" ? false : gate.enabled || gate.stage === "ALPHA";
@@ -177,7 +177,7 @@ test("feature gates: stages, own switches and the dependency", () => {
   });
 });
 
-test("variables: unknown ones warn, ETCD_VERSION is dropped, empty is unset, flags win", () => {
+test("environment variables: unknown ones warn, ETCD_VERSION is ignored, empty means unset, flags win", () => {
   const draft = parsed("--name=x");
   const result = applyEnvironment(draft, {
     ETCD_VERSION: "v3.5",
@@ -204,7 +204,7 @@ test("variables: unknown ones warn, ETCD_VERSION is dropped, empty is unset, fla
   );
 });
 
-test("the default initial cluster takes a name of its own, and the default route's address", () => {
+test("the default initial cluster uses a custom name and the default route's address", () => {
   const named = parsed("--name=abc", "--initial-advertise-peer-urls=http://a:1,http://b:2");
   assert.equal(adjustAdvertised(named, null), null);
   assert.equal(named.settings["initial-cluster"], "abc=http://a:1,abc=http://b:2");
@@ -232,7 +232,7 @@ test("defaultRouteHost() finds the interface of the default route", () => {
   assert.equal(defaultRouteHost("", { eth0 }), null);
 });
 
-test("toServerConfig() resolves zeros that stand for defaults", () => {
+test("toServerConfig() replaces zero values with their defaults", () => {
   const config = toServerConfig(parsed("--snapshot-count=0", "--raft-read-timeout=1s").settings);
   assert.equal(config.snapshotCount, 10_000);
   assert.equal(config.raftReadTimeoutMs, 5000);
@@ -257,7 +257,7 @@ test("toServerConfig() resolves zeros that stand for defaults", () => {
   assert.equal(odd.extensiveMetrics, true);
 });
 
-test("what is not there yet is refused by name, and only when it is asked for", () => {
+test("unsupported features are rejected by flag name, and only when enabled", () => {
   const refusal = (...argv: readonly string[]): string | null => {
     const draft = parsed(...argv);
     draft.settle();
@@ -283,7 +283,7 @@ test("what is not there yet is refused by name, and only when it is asked for", 
   }
 });
 
-test("no command line makes parsing throw", () => {
+test("parsing never throws, whatever the command line", () => {
   const seed = 99;
   const name = fc.constantFrom(...flagNames, ...olderFlags.keys(), "", "x", "__proto__");
   const word = fc.oneof(

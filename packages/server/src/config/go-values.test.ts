@@ -18,7 +18,7 @@ test("durations keep nanoseconds as fractions of a millisecond", () => {
   }
 });
 
-test("integers take Go's bases, and what does not fit is refused", () => {
+test("integers accept Go's base prefixes, and out-of-range values are rejected", () => {
   assert.equal(parseInteger("-0x1F"), -31);
   assert.equal(parseInteger("1_000_000"), 1_000_000);
   assert.equal(parseInteger("-9223372036854775808"), -(2 ** 63));

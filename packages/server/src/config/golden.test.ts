@@ -1,4 +1,4 @@
-/** Compares with what etcd 3.7.1 said when it was started with the same command lines. */
+/** Compares startup output with recordings of etcd 3.7.1 for the same command lines. */
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -52,7 +52,10 @@ const startupFailures: ReadonlySet<unknown> = new Set([
 const clock: Clock = { monotonicMs: () => 0, wallMs: () => 0 };
 const timers = new FakeTime();
 
-/** Splits a recorded command: leading assignments, then words without quoting. */
+/**
+ * Splits a recorded command into leading environment assignments and arguments. Quoting is not
+ * supported.
+ */
 function splitCommand(command: string): { environment: { [n: string]: string }; argv: string[] } {
   const environment: { [n: string]: string } = {};
   const words = command.trim().split(/ +/);
@@ -113,7 +116,7 @@ async function run(command: string, directory: string) {
 const file = goldenFile("start-errors-3.7.1.jsonl");
 
 if (file === null) {
-  test("settings are refused as etcd 3.7.1 refuses them", { skip: "no recordings here" }, () => {});
+  test("settings are rejected as in etcd 3.7.1", { skip: "no recordings here" }, () => {});
 } else {
   const golden = readFileSync(file, "utf8")
     .split("\n")
@@ -124,7 +127,7 @@ if (file === null) {
     const name = `etcd 3.7.1 line ${line.n}: ${line.cmd}`;
     if (reason === undefined) test(name, () => compare(line));
     else {
-      // A listed line that begins to agree must leave the list.
+      // If a listed line starts to match, it must be removed from the list.
       test(`${name} (differs: ${reason})`, () =>
         assert.rejects(compare(line), assert.AssertionError));
     }
@@ -164,7 +167,7 @@ async function compare(line: GoldenLine): Promise<void> {
   }
 }
 
-test("a bad --log-level ends with exit code 2 and says so", async () => {
+test("an invalid --log-level prints an error and exits with code 2", async () => {
   const directory = mkdtempSync(path.join(tmpdir(), "kvorum-config-"));
   try {
     writeFileSync(path.join(directory, "c.yml"), "log-level: loud\n");

@@ -13,7 +13,7 @@ import { protoToJson } from "./proto-to-json.ts";
 const KV = "/etcdserverpb.KV";
 
 let harness: Harness;
-/** What the handlers of this file do; each test sets its own. */
+/** Handler implementations, which each test sets. */
 let onRange: (request: Uint8Array, call: UnaryCall) => void;
 let onWatch: (call: StreamCall) => void;
 let onSnapshot: (request: Uint8Array, call: StreamCall) => void;
@@ -50,7 +50,7 @@ function route(path: string) {
   return found;
 }
 
-/** The head of a request whose body the test sends in pieces. */
+/** Returns the headers of a request with a chunked body. */
 function chunkedHead(path: string): string {
   return `POST ${path} HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n`;
 }
@@ -63,13 +63,13 @@ function turn(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }
 
-test("every path of the specification has its method", () => {
+test("every path in the specification maps to a method", () => {
   assert.equal(gatewayMethods.size, 51);
   assert.equal(gatewayMethods.get("/v3/kv/lease/revoke")?.path, "/etcdserverpb.Lease/LeaseRevoke");
   assert.equal(gatewayMethods.get("/v3/lock/lock")?.path, "/v3lockpb.Lock/Lock");
 });
 
-test("a unary call: request decoded, answer in etcd's bytes and headers", async () => {
+test("a unary call decodes the request and responds with etcd's body and headers", async () => {
   let seen: etcdserverpb.RangeRequest | null = null;
   onRange = (request, call) => {
     seen = etcdserverpb.decodeRangeRequest(request.slice());
@@ -114,7 +114,7 @@ test("content type and query are ignored; an empty body is an empty message; /v3
   assert.equal(chunked.body, '{"count":"1"}');
 });
 
-test("unknown paths and methods have etcd's errors", async () => {
+test("unknown paths and methods return etcd's errors", async () => {
   const notFound = await harness.post("/v3/nosuch", "{}");
   assert.equal(notFound.status, 404);
   assert.equal(notFound.body, '{"code":5,"message":"Not Found"}');
@@ -154,7 +154,7 @@ test("malformed requests are 400 and never reach the handler", async () => {
   }
 });
 
-test("statuses map as in the table; 401 names its message", async () => {
+test("gRPC statuses map to HTTP statuses, and 401 includes the message in WWW-Authenticate", async () => {
   const expected = [499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401];
   for (let status = 1; status <= 16; status++) {
     onRange = (_request, call) => call.fail(status, "why <not>\u00e9");
@@ -211,7 +211,7 @@ test("credentials and metadata headers reach the call", async () => {
   assert.equal(broken.status, 400);
 });
 
-test("Grpc-Timeout cancels the handler and answers 504; a malformed one is 400", async () => {
+test("Grpc-Timeout cancels the handler with a 504, and a malformed value is a 400", async () => {
   let reason: CancelReason | null = null;
   let late: UnaryCall | null = null;
   onRange = (_request, call) => {
@@ -237,7 +237,7 @@ test("Grpc-Timeout cancels the handler and answers 504; a malformed one is 400",
   assert.deepEqual(harness.timers.delaysMs, [], "no timer outlives its call");
 });
 
-test("a client that leaves cancels its call", async () => {
+test("a client disconnect cancels its call", async () => {
   const canceled = new Promise<CancelReason>((resolve) => {
     onRange = (_request, call) => {
       call.onCancel(resolve);
@@ -252,7 +252,7 @@ test("a client that leaves cancels its call", async () => {
   assert.equal(route(`${KV}/Range`).handled[GrpcStatus.Canceled], handled + 1);
 });
 
-test("a client that leaves cancels the calls that wait behind another one's answer", async () => {
+test("a client disconnect also cancels its pipelined calls", async () => {
   const reasons: CancelReason[] = [];
   let count = 0;
   const canceled = new Promise<void>((resolve) => {
@@ -269,11 +269,11 @@ test("a client that leaves cancels the calls that wait behind another one's answ
   assert.deepEqual(reasons, ["closed", "closed", "closed"]);
 });
 
-test("message size limits have grpc-go's words, at the exact size", async () => {
+test("the message size limit is exact and uses grpc-go's error message", async () => {
   onRange = (_request, call) => respond(call);
   const body = (keyBytes: number): string =>
     JSON.stringify({ key: Buffer.alloc(keyBytes, 1).toString("base64") });
-  // Tag and length of the key take four bytes.
+  // The key's tag and length take four bytes.
   assert.equal((await range(body(2_097_148))).status, 200);
   const tooLarge = await range(body(2_097_149));
   assert.equal(tooLarge.status, 429);
@@ -283,7 +283,7 @@ test("message size limits have grpc-go's words, at the exact size", async () => 
   );
 });
 
-test("a JSON value beyond all bounds is refused while it arrives", async () => {
+test("an oversized JSON value is rejected while it is still arriving", async () => {
   const connection = harness.open(chunkedHead("/v3/kv/range"));
   const part = `${"z".repeat(1 << 20)}`;
   connection.socket.write(chunk('{"x":"'));
@@ -309,7 +309,7 @@ test("a handler that throws is a 500 and is reported", async () => {
   assert.match(harness.logLines.at(-1)!, /"msg":"gRPC handler failed".*"error":"bug"/);
 });
 
-test("calls and message bytes are counted as gRPC's are", async () => {
+test("calls and message bytes are counted as for gRPC", async () => {
   const { started, messagesReceived, messagesSent } = route(`${KV}/Range`);
   const ok = route(`${KV}/Range`).handled[0]!;
   const gateway = harness.edges.gateway!;
@@ -327,7 +327,7 @@ test("calls and message bytes are counted as gRPC's are", async () => {
   assert.equal(gateway.messageBytesSent, sent + 2);
 });
 
-test("a large answer goes out in pieces, and equals what one piece would be", async () => {
+test("a large response is sent in chunks and matches the unchunked encoding", async () => {
   const kvs = Array.from({ length: 3000 }, (_unused, i) => ({
     key: Buffer.from(`key-${i}`),
     value: new Uint8Array(300).fill(i),
@@ -348,7 +348,7 @@ test("a large answer goes out in pieces, and equals what one piece would be", as
   assert.equal(result.body, json);
 });
 
-test("a long event goes out in pieces, with the events and the end behind it in order", async () => {
+test("a large event is sent in chunks, followed in order by later events and the end of the stream", async () => {
   const long = { events: [{ kv: { value: new Uint8Array(1_000_000).fill(7) } }] };
   const messages = [long, { watchId: 1n }, long, { watchId: 2n }].map((response) =>
     etcdserverpb.encodeWatchResponse(response),
@@ -359,7 +359,7 @@ test("a long event goes out in pieces, with the events and the end behind it in 
       hasCapacity = messages.map((message) => {
         const own = message.slice();
         const response = call.send(own);
-        // The memory of a message is another's again once it was sent.
+        // The caller may reuse the buffer once send() returns.
         own.fill(0xff);
         return response;
       });
@@ -373,7 +373,7 @@ test("a long event goes out in pieces, with the events and the end behind it in 
   assert.equal(result.body, lines.join(""));
 });
 
-test("a long body is looked at in several turns, though all of it is there", async () => {
+test("a large body is parsed over several event-loop iterations, even if fully available", async () => {
   const value = Buffer.alloc(1_000_000, 5);
   const body = Buffer.from(JSON.stringify({ key: value.toString("base64") }));
   const chunksOfTurns: number[] = [];
@@ -421,7 +421,7 @@ test("a long body is looked at in several turns, though all of it is there", asy
   assert.ok(Math.max(...chunksOfTurns) <= 2, `chunks of each turn: ${chunksOfTurns}`);
 });
 
-test("a client that leaves in the middle of a large answer stops its making", async () => {
+test("a client disconnect stops the encoding of a large response", async () => {
   const kvs = Array.from({ length: 200 }, () => ({ value: new Uint8Array(100_000) }));
   const body = etcdserverpb.encodeRangeResponse({ kvs });
   onRange = (_request, call) => call.respond(body);
@@ -435,7 +435,7 @@ test("a client that leaves in the middle of a large answer stops its making", as
   while (harness.timers.delaysMs.length > 0) await turn();
 });
 
-test("server streams: lines of results, headers with the first, end with the call", async () => {
+test("server streams send one result per line, send headers with the first, and finish with the call", async () => {
   onSnapshot = (_request, call) => {
     call.send(etcdserverpb.encodeSnapshotResponse({ blob: Buffer.from("ab"), remainingBytes: 2 }));
     call.send(etcdserverpb.encodeSnapshotResponse({ blob: Buffer.from("cd"), version: "<3>" }));
@@ -452,7 +452,7 @@ test("server streams: lines of results, headers with the first, end with the cal
   );
 });
 
-test("stream errors: a status and one line before the first message, a line after it", async () => {
+test("a stream error sets the HTTP status before the first message, and is only an error line after it", async () => {
   onSnapshot = (_request, call) => call.fail(7, "etcdserver: permission denied <x>");
   const early = await harness.post("/v3/maintenance/snapshot", "{}");
   assert.equal(early.status, 403);
@@ -470,7 +470,7 @@ test("stream errors: a status and one line before the first message, a line afte
   assert.equal(`${empty.status}${empty.body}`, "200");
 });
 
-test("bidirectional: several values in one body, then half close; the stream lives on", async () => {
+test("bidirectional: a body carries several values, and the stream stays open after the half-close", async () => {
   const keys: string[] = [];
   let halfClosed = 0;
   let reason: CancelReason | null = null;
@@ -495,7 +495,7 @@ test("bidirectional: several values in one body, then half close; the stream liv
   );
   while (halfClosed === 0) await turn();
   assert.deepEqual(keys, ["a", "b", "c"]);
-  assert.equal(connection.text, "", "headers come with the first message");
+  assert.equal(connection.text, "", "headers are sent with the first message");
   stream!.send(etcdserverpb.encodeWatchResponse({ created: true }));
   await connection.until(/\{"result":\{"created":true\}\}\n/);
   stream!.send(etcdserverpb.encodeWatchResponse({ watchId: -1n }));
@@ -506,10 +506,10 @@ test("bidirectional: several values in one body, then half close; the stream liv
   assert.equal(reason, "closed");
   assert.equal(halfClosed, 1);
   assert.equal(stream!.isOpen, false);
-  assert.equal(stream!.send(new Uint8Array(0)), true, "sending to nobody does nothing");
+  assert.equal(stream!.send(new Uint8Array(0)), true, "send() on a closed stream is a no-op");
 });
 
-test("bidirectional: very many messages in one chunk are delivered over some turns, in order", async () => {
+test("bidirectional: many messages in one chunk are delivered in order over several event-loop iterations", async () => {
   const seen: number[] = [];
   const seenBefore: number[] = [];
   const count = (): void => {
@@ -532,7 +532,7 @@ test("bidirectional: very many messages in one chunk are delivered over some tur
   assert.ok(Math.max(...steps) <= 256, `messages of each turn: ${steps}`);
 });
 
-test("bidirectional: the next request follows a long body though the call ended in its middle", async () => {
+test("bidirectional: the next request is served even if the call finished in the middle of a long body", async () => {
   const body = '{"progress_request":{}}'.repeat(20_000);
   const head = `POST /v3/watch HTTP/1.1\r\nHost: a\r\nContent-Length: ${body.length}\r\n\r\n`;
   for (const isPaused of [false, true]) {
@@ -546,7 +546,7 @@ test("bidirectional: the next request follows a long body though the call ended 
   }
 });
 
-test("bidirectional: messages are delivered as they come, and wait while reading is paused", async () => {
+test("bidirectional: messages are delivered on arrival, and queued while reading is paused", async () => {
   const ids: number[] = [];
   let stream: StreamCall | null = null;
   onWatch = (call) => {
@@ -580,7 +580,7 @@ test("bidirectional: messages are delivered as they come, and wait while reading
   connection.socket.destroy();
 });
 
-test("bidirectional: a malformed or missing first value is 400, a later one is a half close", async () => {
+test("bidirectional: a malformed or missing first value is a 400, and a malformed later one is a half-close", async () => {
   const first = await harness.post("/v3/watch", "{bad");
   assert.equal(first.status, 400);
   assert.match(first.body, /^\{"error":\{"code":3,"message":"invalid character 'b' looking/);
@@ -597,7 +597,7 @@ test("bidirectional: a malformed or missing first value is 400, a later one is a
   assert.equal(halfClosed, true);
 });
 
-test("bidirectional: a handler hears that a later message was refused", async () => {
+test("bidirectional: the handler is notified if a later message is rejected", async () => {
   const canceled = new Promise<CancelReason>((resolve) => {
     onWatch = (call) => call.onCancel(resolve);
   });
@@ -607,7 +607,7 @@ test("bidirectional: a handler hears that a later message was refused", async ()
   assert.equal(await canceled, "closed");
 });
 
-test("a reader that does not read makes send() say so, and is dropped in the end", async () => {
+test("a client that does not read causes backpressure and is eventually disconnected", async () => {
   let stream: StreamCall | null = null;
   let drains = 0;
   let reason: CancelReason | null = null;
@@ -628,7 +628,7 @@ test("a reader that does not read makes send() say so, and is dropped in the end
   let sends = 0;
   const fill = async (): Promise<void> => {
     while (call.send(block)) {
-      assert.ok(++sends < 200, "the socket takes everything");
+      assert.ok(++sends < 200, "the socket never applied backpressure");
       await turn();
     }
   };
@@ -637,10 +637,11 @@ test("a reader that does not read makes send() say so, and is dropped in the end
   assert.deepEqual(harness.timers.delaysMs, [60_000]);
   connection.socket.resume();
   while (drains === 0) await turn();
-  assert.deepEqual(harness.timers.delaysMs, [], "progress stops the clock");
+  assert.deepEqual(harness.timers.delaysMs, [], "progress cancels the timeout");
   connection.socket.pause();
   await fill();
-  // The system may still have taken some before the first time is over.
+  // The kernel may accept more bytes before the first timeout, so repeat until the call is
+  // canceled.
   while (reason === null) {
     harness.timers.fire(60_000);
     await turn();
@@ -649,13 +650,13 @@ test("a reader that does not read makes send() say so, and is dropped in the end
   connection.socket.destroy();
 });
 
-test("a client that reads slowly but steadily is left alone", async () => {
+test("a client that reads slowly but steadily is not disconnected", async () => {
   let reason: string | null = null;
   onSnapshot = (_request, call) => {
     call.onCancel((why) => {
       reason = why;
     });
-    // One write: texts are not cut, as bytes are.
+    // This is a single write, because strings, unlike bytes fields, are not split into chunks.
     call.send(etcdserverpb.encodeSnapshotResponse({ version: "v".repeat(24 << 20) }));
   };
   const connection = harness.open(
@@ -663,7 +664,7 @@ test("a client that reads slowly but steadily is left alone", async () => {
   );
   let receivedBytes = 0;
   const { socket } = connection;
-  // A part of one write of the server, and more than the system keeps is left.
+  // Read only part of the write, leaving more than the kernel can buffer.
   while (receivedBytes < 4 << 20) receivedBytes += (await once(socket, "data"))[0].length;
   socket.pause();
   harness.timers.fire(60_000);
@@ -673,7 +674,7 @@ test("a client that reads slowly but steadily is left alone", async () => {
   socket.destroy();
 });
 
-test("an answer that ended while its output was full does not cost the connection later", async () => {
+test("a response that finishes under backpressure does not close the connection later", async () => {
   onSnapshot = (_request, call) => {
     const block = etcdserverpb.encodeSnapshotResponse({ version: "v".repeat(900_000) });
     assert.equal(call.send(block), false);
@@ -690,7 +691,7 @@ test("an answer that ended while its output was full does not cost the connectio
   connection.socket.destroy();
 });
 
-test("a body that stalls before it is complete ends the connection", async () => {
+test("a stalled request body closes the connection", async () => {
   const connection = harness.open(chunkedHead("/v3/kv/range") + chunk('{"key":'));
   while (!harness.timers.delaysMs.includes(30_000)) await turn();
   await turn();
@@ -705,7 +706,7 @@ interface Conversation {
   readonly socket: WebSocket;
   readonly frames: string[];
   readonly closed: Promise<number>;
-  /** Resolves with the frame of this number, from 0. */
+  /** Resolves with the frame at the given 0-based index. */
   frame(index: number): Promise<string>;
 }
 
@@ -735,7 +736,7 @@ function converse(
   };
 }
 
-test("WebSocket: a watch over several frames, with the token of the subprotocol", async () => {
+test("WebSocket: a watch spans several frames and takes its token from the subprotocol", async () => {
   let reason: CancelReason | null = null;
   onWatch = (call) => {
     assert.equal(call.metadata("authorization"), "tok.1");
@@ -759,7 +760,7 @@ test("WebSocket: a watch over several frames, with the token of the subprotocol"
   assert.equal(reason, "closed");
 });
 
-test("WebSocket: a long line is one message still", async () => {
+test("WebSocket: a long line is still a single message", async () => {
   const message = etcdserverpb.encodeRangeResponse({ kvs: [{ value: new Uint8Array(1_000_000) }] });
   const { response } = gatewayMethods.get("/v3/kv/range")!;
   onWatch = (call) => {
@@ -783,7 +784,7 @@ test("WebSocket: a long line is one message still", async () => {
   assert.equal(await range.closed, 1000);
 });
 
-test("WebSocket: unary calls answer the first frame and close; the cookie's token wins", async () => {
+test("WebSocket: unary calls respond to the first frame and close, and the cookie's token takes precedence", async () => {
   let token: string | undefined;
   onRange = (_request, call) => {
     token = call.metadata("authorization");
@@ -799,7 +800,7 @@ test("WebSocket: unary calls answer the first frame and close; the cookie's toke
   assert.equal(token, "tok.2");
 });
 
-test("WebSocket: errors are frames too; messages beyond the limit close the connection", async () => {
+test("WebSocket: errors are sent as frames, and oversized messages close the connection", async () => {
   const unknown = converse("/v3/nosuch");
   assert.equal(await unknown.frame(0), '{"code":5,"message":"Not Found"}');
   await unknown.closed;
@@ -815,7 +816,7 @@ test("WebSocket: errors are frames too; messages beyond the limit close the conn
   assert.equal(await huge.closed, 1009);
 });
 
-test("WebSocket: the access layer comes first", async () => {
+test("WebSocket: access checks run before the upgrade", async () => {
   const strict = await Harness.start({ hostWhitelist: ["good.example"] });
   try {
     const socket = new WebSocket(`ws://127.0.0.1:${strict.ports.client}/v3/watch`);

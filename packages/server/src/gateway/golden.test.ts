@@ -1,7 +1,7 @@
 /**
- * Runs the recorded gateway requests of etcd 3.7.1 against handlers that give the recorded result:
- * what is compared is the gateway's part, that is, routing, both directions of the JSON mapping,
- * statuses and types. Mistakes that the gateway itself must find are left to it.
+ * Replays the recorded gateway requests of etcd 3.7.1 against handlers that return the recorded
+ * results. This tests only the gateway: routing, the JSON mapping in both directions, statuses and
+ * content types. Errors that the gateway must detect itself are not scripted.
  */
 
 import assert from "node:assert/strict";
@@ -21,7 +21,7 @@ interface GoldenLine {
   readonly stdout?: string;
 }
 
-/** What the handler of the line that runs now gives: bodies to answer with, or an error. */
+/** The result that the handler returns for the current line: response bodies or an error. */
 interface Scripted {
   readonly answers: readonly Uint8Array[];
   readonly error: { readonly code: number; readonly message: string } | null;
@@ -59,7 +59,7 @@ before(async () => {
 
 after(() => harness.stop());
 
-/** Errors that come from the gateway and not from the handler. */
+/** Whether the error comes from the gateway rather than the handler. */
 function isGatewayError(message: string): boolean {
   return /^proto: |^invalid character |^Not Found$|^Method Not Allowed$/.test(message);
 }
@@ -71,7 +71,7 @@ interface Recorded {
   readonly headers: { readonly [name: string]: string };
 }
 
-/** Reads a recorded curl command; null for one that is more than one plain request. */
+/** Parses a recorded curl command. Returns null unless it is a single plain request. */
 function parseCommand(command: string): Recorded | null {
   if (/\$\(|\||-o \/dev\/null| -I /.test(command)) return null;
   const url = /http:\/\/127\.0\.0\.1:2379(\S*)/.exec(command);
@@ -88,7 +88,7 @@ function parseCommand(command: string): Recorded | null {
 
 const file = goldenFile("gateway-3.7.1.jsonl");
 if (file === null) {
-  test("the gateway answers as etcd 3.7.1", { skip: "no recordings here" }, () => {});
+  test("the gateway responds as etcd 3.7.1 does", { skip: "no recordings here" }, () => {});
 } else {
   for (const text of readFileSync(file, "utf8").split("\n")) {
     if (text === "") continue;
@@ -120,7 +120,7 @@ async function compare(line: GoldenLine, request: Recorded): Promise<void> {
   assert.equal(response.body, body);
   assert.equal(`${response.status} ${headerOf(response, "content-type")}`, status);
   for (const seen of seenRequests) {
-    // What was understood, told in JSON, must mean the same when it is read again.
+    // The decoded request must survive a round trip through JSON.
     const reported = protoToJson(method!.request, seen);
     const again = jsonToProto(method!.request, Buffer.from(reported));
     assert.deepEqual(method!.request.decode(again), method!.request.decode(seen));

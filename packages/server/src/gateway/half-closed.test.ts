@@ -1,11 +1,11 @@
-/** Clients that end their side of the connection behind the request. */
+/** Tests clients that half-close the connection after sending the request. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { UnaryCall } from "@kvorum/http2";
 import { Harness } from "../testing/gateway-harness.ts";
 
-test("a client that says no more gets the answer to a write, and leaves the queue of a lock", async () => {
+test("a half-closed client gets the response to a write, but is removed from a lock's queue", async () => {
   const harness = await Harness.start();
   try {
     const put = new Promise<UnaryCall>((resolve) => {

@@ -23,7 +23,7 @@ function start(observer: GatewayOptions["observer"] = {}) {
   return { time, running, gateway };
 }
 
-/** A request whose body the test sends, and what it was answered. */
+/** A request whose body the test sends. Records the response status. */
 class Client {
   status: number | null = null;
   body!: BodyReader;
@@ -68,7 +68,7 @@ class Client {
 
 const UNFINISHED = `{"value":"${"A".repeat(4000)}`;
 
-test("incomplete requests have one bound, and who goes beyond it is refused", () => {
+test("incomplete requests share one memory limit, and a request that exceeds it is rejected", () => {
   const { gateway, running } = start();
   const clients = Array.from({ length: 3 }, () => new Client(gateway));
   for (const client of clients) client.send(UNFINISHED);
@@ -76,13 +76,13 @@ test("incomplete requests have one bound, and who goes beyond it is refused", ()
     clients.map(({ status }) => status),
     [null, null, 429],
   );
-  // There is room again for those that were there before.
+  // The rejection frees capacity for the earlier requests.
   clients[0]!.send('"}');
   clients[0]!.body.onEnd();
   assert.equal(running.length, 1);
 });
 
-test("where there is no room, requests of the client that keeps most give way", () => {
+test("at the limit, requests from the client that holds the most memory are evicted", () => {
   const { gateway } = start();
   const greedy = [new Client(gateway), new Client(gateway)];
   const other = new Client(gateway, {}, "there");
@@ -95,7 +95,7 @@ test("where there is no room, requests of the client that keeps most give way", 
   );
 });
 
-test("a message that waits for the end of its body counts", () => {
+test("a complete message counts toward the limit until its body ends", () => {
   const { gateway } = start();
   const client = new Client(gateway);
   client.send(`${UNFINISHED}"}`);
@@ -104,7 +104,7 @@ test("a message that waits for the end of its body counts", () => {
   assert.equal(gateway.incomplete.heldBytes, 0);
 });
 
-test("a call that runs is complete, whatever came behind its message", () => {
+test("a running call holds no incomplete bytes, even with data after its message", () => {
   const { gateway, running } = start();
   const client = new Client(gateway);
   client.send("{}\n");
@@ -113,7 +113,7 @@ test("a call that runs is complete, whatever came behind its message", () => {
   assert.equal(gateway.incomplete.heldBytes, 0);
 });
 
-test("what a refused call has sent is let go while its client is still there", async () => {
+test("a rejected call's data is freed while its client is still connected", async () => {
   const messages: WeakRef<Uint8Array>[] = [];
   const { gateway } = start({
     unaryCallEnded: ({ request }) => void messages.push(new WeakRef(request!)),
@@ -130,7 +130,7 @@ test("what a refused call has sent is let go while its client is still there", a
   clients[3]!.send("A");
 });
 
-test("however a call ends, nothing of its request stays booked", () => {
+test("a request's bytes are released however its call terminates", () => {
   const { gateway, running, time } = start();
   const ends: Readonly<Record<string, (client: Client) => void>> = {
     response: (client) => {

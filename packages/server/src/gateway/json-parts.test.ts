@@ -20,7 +20,7 @@ function inParts(
   let text = "";
   let start = 0;
   for (const end of ends) {
-    // The memory of a part is another's again once it was taken.
+    // The caller may reuse a part's buffer once it has been added.
     const part = message.slice(start, end);
     text += [...json.add(part)].join("");
     part.fill(0xff);
@@ -29,7 +29,7 @@ function inParts(
   return text + [...json.end()].join("");
 }
 
-test("a message in parts gives the JSON of the whole, wherever it is cut", () => {
+test("a message split at any offsets produces the same JSON as the whole message", () => {
   const seed = 7;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 200; round++) {
@@ -51,7 +51,7 @@ test("a message in parts gives the JSON of the whole, wherever it is cut", () =>
   }
 });
 
-test("lists of bytes come in parts, each written as it comes", () => {
+test("repeated bytes fields are emitted incrementally as they arrive", () => {
   const keys = ["a", "", "key"].map((key) => Buffer.from(key));
   const message = etcdserverpb.encodeLeaseTimeToLiveResponse({ ID: 7n, TTL: 5, keys });
   const whole = protoToJson(LeaseTimeToLiveResponse, message);
@@ -65,7 +65,7 @@ test("lists of bytes come in parts, each written as it comes", () => {
   );
 });
 
-test("lists of other messages come in parts too", () => {
+test("repeated fields of other messages can also be split into parts", () => {
   const response = { responseRange: { kvs: [{ key: Buffer.from("k") }], count: 1 } };
   const message = etcdserverpb.encodeTxnResponse({
     succeeded: true,
@@ -74,7 +74,7 @@ test("lists of other messages come in parts too", () => {
   assert.equal(inParts(TxnResponse, message, [3, 9]), protoToJson(TxnResponse, message));
 });
 
-test("the ranges of a transaction come in pieces, however deep they are", () => {
+test("range responses in a transaction are emitted in chunks at any nesting depth", () => {
   const kvs = Array.from({ length: 20 }, (_, i) => ({
     key: Buffer.from(`key ${i}`),
     value: Buffer.alloc(50_000, i),
@@ -91,7 +91,7 @@ test("the ranges of a transaction come in pieces, however deep they are", () => 
   assert.ok(Math.max(...chunks.map(({ length }) => length)) < 200_000);
 });
 
-test("a long value comes in pieces, wherever its message is cut", () => {
+test("a large value is emitted in chunks, wherever its message is split", () => {
   const kv = {
     key: Buffer.from("k"),
     modRevision: 3,
@@ -112,7 +112,7 @@ test("a long value comes in pieces, wherever its message is cut", () => {
   assert.equal(inParts(RangeResponse, range, cuts), protoToJson(RangeResponse, range));
 });
 
-test("a long range in a transaction becomes text as it comes, wherever it is cut", () => {
+test("a large range in a transaction is converted incrementally, wherever it is split", () => {
   const seed = 11;
   const random = new SeededRandom(seed);
   const kvs = Array.from({ length: 40 }, (_, i) => ({

@@ -405,7 +405,7 @@ class Decoder {
       if (byte === 0x0a) {
         line++;
         column = 1;
-      } else if ((byte & 0xc0) !== 0x80) column++; // A character counts with its first byte.
+      } else if ((byte & 0xc0) !== 0x80) column++; // Count only the first byte of each UTF-8 character.
     }
     return `line ${line}:${column}`;
   }

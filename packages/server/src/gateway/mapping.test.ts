@@ -23,7 +23,7 @@ function type(name: string): MessageDescriptor {
   return etcdserverpb.messageTypes[name]!;
 }
 
-/** Scans and maps, as the gateway does; the error's text for a refusal. */
+/** Scans and maps JSON as the gateway does. Returns the error message if the input is rejected. */
 function read(name: string, text: string | Uint8Array): object | string {
   try {
     const body = new JsonBody(1 << 26);
@@ -49,7 +49,7 @@ function field<K extends keyof etcdserverpb.RangeRequest>(text: string, name: K)
   return typeof message === "string" ? message : message[name];
 }
 
-test("both spellings of a name are taken; the same field twice is refused", () => {
+test("both spellings of a field name are accepted, and duplicate fields are rejected", () => {
   for (const text of ['{"range_end":"eg=="}', '{"rangeEnd":"eg=="}']) {
     assert.deepEqual([...(field(text, "rangeEnd") as Uint8Array)], [0x7a]);
   }
@@ -65,7 +65,7 @@ test("both spellings of a name are taken; the same field twice is refused", () =
   assert.deepEqual(lease, { ID: 4n, TTL: 3 });
 });
 
-test("two members of one oneof are refused", () => {
+test("two members of the same oneof are rejected", () => {
   assert.equal(
     read("Compare", '{"version":1,"value":"YQ=="}'),
     'proto: (line 1:14): error parsing "value", oneof etcdserverpb.Compare.target_union is already set',
@@ -75,7 +75,7 @@ test("two members of one oneof are refused", () => {
     /oneof etcdserverpb\.RequestOp\.request is already set$/,
   );
   const set = read("Compare", '{"version":0}') as { version: bigint | null };
-  assert.equal(set.version, 0n, "a zero in a oneof is set");
+  assert.equal(set.version, 0n, "a zero value in a oneof is present");
 });
 
 test("unknown fields of any kind and depth are ignored, and so are unknown enum names", () => {
@@ -97,7 +97,7 @@ test("unknown fields of any kind and depth are ignored, and so are unknown enum 
   assert.deepEqual((watch as etcdserverpb.WatchCreateRequest).filters, [1, 0]);
 });
 
-test("integers: numbers and strings, integral forms; no fractions, blanks or overflows", () => {
+test("integers accept integral numbers and strings, but not fractions, whitespace or overflow", () => {
   for (const text of ['"1"', "1", "1.0", '"1e0"', "10e-1", "0.1e1", "1E+0"]) {
     assert.equal(field(`{"limit":${text}}`, "limit"), 1, text);
   }
@@ -121,7 +121,7 @@ test("integers: numbers and strings, integral forms; no fractions, blanks or ove
   });
 });
 
-test("parseInteger() is exact and quick for absurd numbers", () => {
+test("parseInteger() is exact and fast for extreme numbers", () => {
   assert.equal(parseInteger("0e99999999999999999999"), 0n);
   assert.equal(parseInteger("1e99999999999999999999"), null);
   assert.equal(parseInteger("1e-99999999999999999999"), null);
@@ -131,7 +131,7 @@ test("parseInteger() is exact and quick for absurd numbers", () => {
   assert.equal(parseInteger("01"), null);
 });
 
-test("booleans, bytes and strings take only their own kind", () => {
+test("boolean, bytes and string fields accept only their own JSON type", () => {
   assert.equal(field('{"serializable":true}', "serializable"), true);
   assert.equal(
     field('{"serializable":"true"}', "serializable"),
@@ -160,7 +160,7 @@ test("booleans, bytes and strings take only their own kind", () => {
   assert.match(String(read("AuthUserAddRequest", broken)), /invalid UTF-8 in string$/);
 });
 
-test("lists and messages must be lists and messages; null is nothing, but not inside a list", () => {
+test("repeated and message fields require arrays and objects, and null means absent except in an array", () => {
   assert.equal(
     read("TxnRequest", '{"compare":{}}'),
     "proto: syntax error (line 1:12): unexpected token {",
@@ -184,7 +184,7 @@ test("lists and messages must be lists and messages; null is nothing, but not in
   }
 });
 
-test("syntax errors have the words of Go's reader", () => {
+test("syntax errors use the messages of Go's JSON decoder", () => {
   const cases: readonly (readonly [string, string])[] = [
     ["notjson", "invalid character 'o' in literal null (expecting 'u')"],
     ["{bad}", "invalid character 'b' looking for beginning of object key string"],
@@ -210,7 +210,7 @@ test("syntax errors have the words of Go's reader", () => {
   for (const [text, message] of cases) assert.equal(readRange(text), message, text);
 });
 
-test("nesting beyond 10000 is refused, just below it is skipped; messages stop at 300", () => {
+test("JSON nesting is limited to 10000 levels, and message nesting to 300", () => {
   const nested = (depth: number): string => `{"x":${"[".repeat(depth)}${"]".repeat(depth)}}`;
   assert.equal(readRange(nested(10_000)), "exceeded max depth");
   assert.equal(typeof readRange(nested(9_999)), "object");
@@ -221,7 +221,7 @@ test("nesting beyond 10000 is refused, just below it is skipped; messages stop a
   assert.match(String(read("TxnRequest", txn(160))), /exceeded max recursion depth$/);
 });
 
-test("two megabytes of integer-like keys are read without making a table of them", () => {
+test("two megabytes of integer-like keys are parsed without building a table", () => {
   let text = "{";
   for (let i = 0; text.length < 2_000_000; i++) text += `"${i}":0,`;
   const before = process.memoryUsage().heapUsed;
@@ -229,7 +229,7 @@ test("two megabytes of integer-like keys are read without making a table of them
   assert.ok(process.memoryUsage().heapUsed - before < 64 * 1024 * 1024);
 });
 
-test("long strings end at their quote, whatever is escaped in them", () => {
+test("long strings end at the closing quote, whatever escapes they contain", () => {
   const value = Buffer.alloc(299, "\xfb\xff", "latin1");
   const plain = value.toString("base64");
   for (const text of [plain, plain.replaceAll("/", "\\/"), plain.replace(/.$/, "\\u003d")]) {
@@ -239,7 +239,7 @@ test("long strings end at their quote, whatever is escaped in them", () => {
   assert.equal(field(`{"other":"${unknown}","limit":5}`, "limit"), 5);
 });
 
-test("decodeBase64() takes both alphabets, padding optional, and nothing else", () => {
+test("decodeBase64() accepts both alphabets with optional padding, and nothing else", () => {
   const text = (input: string): string | null => {
     const bytes = decodeBase64(ascii(input));
     return bytes === null ? null : Buffer.from(bytes).toString("hex");
@@ -255,7 +255,7 @@ test("decodeBase64() takes both alphabets, padding optional, and nothing else", 
     assert.equal(text(good), long.toString("hex"));
   }
   assert.equal(text(`${encoded.slice(0, -4)}Y Q=`), null);
-  // Longer than what is decoded at once, with padding where such a piece ends.
+  // Inputs longer than one decoding chunk, including one with padding at a chunk boundary.
   const longest = Buffer.alloc(200_000, "\xfb\xff", "latin1");
   assert.equal(text(longest.toString("base64")), longest.toString("hex"));
   const padded = Buffer.alloc(36 * 1024 - 1, 1).toString("base64");
@@ -276,7 +276,7 @@ test("decodeBase64() takes both alphabets, padding optional, and nothing else", 
   }
 });
 
-test("JsonBody gives values however the bytes are cut, and stops at its limit", () => {
+test("JsonBody yields values at any chunk size and enforces its limit", () => {
   const text = ascii('{"a":[1,2]} 12 "x\\"y"\n{}null 7');
   const expected = ['{"a":[1,2]}', "12", '"x\\"y"', "{}", "null", "7"];
   for (let size = 1; size <= text.length; size++) {
@@ -303,7 +303,7 @@ test("JsonBody gives values however the bytes are cut, and stops at its limit", 
   assert.throws(() => body.next(), JsonTooLargeError);
 });
 
-test("blanks between values do not pile up in memory", () => {
+test("whitespace between values does not accumulate in memory", () => {
   const body = new JsonBody(10);
   for (let i = 0; i < 1000; i++) {
     body.push(ascii(" ".repeat(1000)));
@@ -313,7 +313,7 @@ test("blanks between values do not pile up in memory", () => {
   assert.equal(Buffer.from(body.next()!).toString(), "{}");
 });
 
-test("the scanner agrees with JSON.parse on what is JSON", () => {
+test("the scanner agrees with JSON.parse on what is valid JSON", () => {
   const seed = 41;
   const alphabet = fc.constantFrom(...'{}[]:,"\\0123456789.eE+-truefalsnu \n'.split(""));
   const text = fc.oneof(
@@ -345,7 +345,7 @@ test("the scanner agrees with JSON.parse on what is JSON", () => {
   );
 });
 
-/** A generator of the plain objects that a message type's codec takes. */
+/** Returns a generator of random objects that the message type's encoder accepts. */
 function arbitraryMessage(descriptor: MessageDescriptor, depth: number): fc.Arbitrary<object> {
   const parts: { [local: string]: fc.Arbitrary<unknown> } = {};
   for (const one of descriptor.fields) {
@@ -397,7 +397,7 @@ function arbitraryValue(one: FieldDescriptor, depth: number): fc.Arbitrary<unkno
   }
 }
 
-test("every message survives the way to JSON and back", () => {
+test("every message round-trips through JSON", () => {
   const seed = 4242;
   const packages = [etcdserverpb, mvccpb, authpb, v3lockpb, v3electionpb];
   for (const { messageTypes } of packages) {
@@ -423,7 +423,7 @@ test("every message survives the way to JSON and back", () => {
   }
 });
 
-test("protoToJson() prints etcd's shapes", () => {
+test("protoToJson() matches etcd's JSON format", () => {
   const status = etcdserverpb.encodeStatusResponse({
     header: { clusterId: 14841639068965178418n, memberId: 5n, revision: 9, raftTerm: 2 },
     version: "3.7.1",
@@ -443,7 +443,7 @@ test("protoToJson() prints etcd's shapes", () => {
   assert.equal(escapeForStream(json), '{"users":["a\\u003cb\\u003e\\u0026c\\u2028"]}');
 });
 
-test("no JSON at all makes the mapping throw anything but its own errors", () => {
+test("the mapping throws only its own error types for any JSON input", () => {
   const seed = 77;
   const types = Object.values(etcdserverpb.messageTypes);
   const fieldNames = [...new Set(types.flatMap(({ fields }) => fields.map(({ name }) => name)))];

@@ -31,7 +31,7 @@ class Client {
   }
 }
 
-test("what a refused request has sent is let go while its client is still there", async () => {
+test("a rejected request's data is freed while its client is still connected", async () => {
   const bodies = new BodyReading(new FakeTime());
   const shared = new Uint8Array(MAX_BODY_BYTES);
   for (let bytes = MAX_BODY_BYTES; bytes <= MAX_BODIES_BYTES; bytes += MAX_BODY_BYTES) {

@@ -10,7 +10,7 @@ import { HttpEndpoint, type UpgradeHandler } from "./http-endpoint.ts";
 
 const REQUEST = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
 
-/** An endpoint that listens, and hands out the requests that it gets. */
+/** Starts a listening endpoint whose requests the test receives through `next()`. */
 async function start(t: TestContext, upgrade: UpgradeHandler | null = null) {
   const waiting: ((exchange: HttpExchange) => void)[] = [];
   const endpoint = new HttpEndpoint({
@@ -27,7 +27,7 @@ async function start(t: TestContext, upgrade: UpgradeHandler | null = null) {
   return { endpoint, next, open: () => connect(port, "127.0.0.1") };
 }
 
-test("answers of an endpoint that is about to close end their connections, and say so", async (t) => {
+test("responses during shutdown send Connection: close and close the connection", async (t) => {
   const { endpoint, next, open } = await start(t);
   const ask = async (): Promise<{ exchange: HttpExchange; answer: Promise<string> }> => {
     const requested = next();
@@ -45,7 +45,7 @@ test("answers of an endpoint that is about to close end their connections, and s
   await endpoint.close(0, () => assert.fail("nobody is left"));
 });
 
-test("requests that came behind another one are answered before their connection ends", async (t) => {
+test("pipelined requests get their responses before the connection closes", async (t) => {
   const { endpoint, next, open } = await start(t);
   const requested = [next(), next(), next()];
   const socket = open();
@@ -68,7 +68,7 @@ test("requests that came behind another one are answered before their connection
   await endpoint.close(0, () => assert.fail("nobody is left"));
 });
 
-test("a client that says no more gets an answer that comes soon, and no endless one", async (t) => {
+test("a half-closed client gets a response only if respondsAfterHalfClose is set", async (t) => {
   const { next, open } = await start(t);
   const ask = async (respondsAfterHalfClose: boolean) => {
     const requested = next();
@@ -87,15 +87,15 @@ test("a client that says no more gets an answer that comes soon, and no endless 
   soon.exchange.respond(200, "hello");
   assert.match(await soon.answer, /hello$/);
   const late = await ask(true);
-  // As where it turns out to be a watch.
+  // This happens when a request turns out to be a watch.
   await setImmediate();
   late.exchange.respondsAfterHalfClose = false;
   assert.equal(await late.answer, "");
 });
 
-test("a closing endpoint waits for answers, but not for clients that do not go on", async (t) => {
+test("a closing endpoint waits for pending responses, but not for stalled clients", async (t) => {
   const { endpoint, next, open } = await start(t);
-  /** A request that is not whole unless the text has nine letters. */
+  /** Sends a PUT whose body is incomplete unless `body` has nine bytes. */
   const put = async (body: string) => {
     const requested = next();
     const socket = open();
@@ -133,7 +133,7 @@ test("a closing endpoint waits for answers, but not for clients that do not go o
   await closed;
 });
 
-test("a closing endpoint waits for WebSockets that have been asked something", async (t) => {
+test("a closing endpoint waits for WebSockets with a pending request", async (t) => {
   const sockets: Duplex[] = [];
   const { endpoint, open } = await start(t, (_request, socket) => {
     sockets.push(socket);
@@ -163,7 +163,7 @@ test("a closing endpoint waits for WebSockets that have been asked something", a
   await closed;
 });
 
-test("a closing endpoint waits for an answer though the request behind it does not go on", async (t) => {
+test("a closing endpoint waits for a response even if the next pipelined request stalls", async (t) => {
   const { endpoint, next, open } = await start(t);
   const requested = [next(), next()];
   const client = open();

@@ -20,7 +20,10 @@ beforeEach(() => {
 
 after(() => harness.stop());
 
-/** Status line's number, headers but Date and Connection, body: what is compared with etcd's. */
+/**
+ * Formats the status code, headers (except Date and Connection) and body for comparison with
+ * etcd's.
+ */
 function shown(response: HarnessResponse): string {
   const headers = response.headers
     .filter(([name]) => name !== "Date" && name !== "Connection")
@@ -34,7 +37,7 @@ const cors = [
   "Access-Control-Allow-Origin: *",
 ];
 
-test("/version names three versions, in etcd's bytes", async () => {
+test("/version returns three versions, byte for byte as etcd does", async () => {
   assert.equal(
     shown(await harness.get("/version")),
     [
@@ -55,7 +58,7 @@ test("/version names three versions, in etcd's bytes", async () => {
   );
 });
 
-test("/health is healthy in etcd's bytes, and counts", async () => {
+test("/health returns etcd's healthy response and counts the success", async () => {
   const before = harness.metrics.healthSuccesses.value;
   assert.equal(
     shown(await harness.get("/health")),
@@ -72,7 +75,7 @@ test("/health is healthy in etcd's bytes, and counts", async () => {
   assert.deepEqual(harness.probe.reads, ["linearizable"]);
 });
 
-test("/health fails by alarm, leader and read, in this order", async () => {
+test("/health checks alarms, the leader and a read, in that order", async () => {
   const body = async (target: string): Promise<string> => {
     const response = await harness.get(target);
     if (response.status === 503)
@@ -100,7 +103,7 @@ test("/health fails by alarm, leader and read, in this order", async () => {
   assert.equal(harness.metrics.healthFailures.value, before + 8);
 });
 
-test("methods other than GET are refused with Allow", async () => {
+test("methods other than GET are rejected with an Allow header", async () => {
   for (const [method, target] of [
     ["POST", "/health"],
     ["HEAD", "/health"],
@@ -117,7 +120,7 @@ test("methods other than GET are refused with Allow", async () => {
   }
 });
 
-test("/livez and /readyz list their checks when asked or when one fails", async () => {
+test("/livez and /readyz list their checks if verbose is set or a check fails", async () => {
   const body = async (target: string): Promise<string> => {
     const response = await harness.get(target);
     assert.equal(headerOf(response, "content-type"), "text/plain; charset=utf-8");
@@ -152,7 +155,7 @@ test("/livez and /readyz list their checks when asked or when one fails", async 
   }
 });
 
-test("checks move their gauge and counters", async () => {
+test("health checks update their gauge and counters", async () => {
   harness.probe.readFailures = { serializable: "x" };
   await harness.get("/livez");
   const { healthcheck, healthchecks } = harness.metrics;
@@ -164,7 +167,7 @@ test("checks move their gauge and counters", async () => {
   assert.equal(healthchecks.child("livez", "serializable_read", "error").value, failures);
 });
 
-test("/metrics answers any method, gzipped on demand, and counts scrapes", async () => {
+test("/metrics accepts any method, supports gzip, and counts scrapes", async () => {
   const plain = await harness.get("/metrics");
   assert.equal(
     headerOf(plain, "content-type"),
@@ -182,7 +185,7 @@ test("/metrics answers any method, gzipped on demand, and counts scrapes", async
   assert.equal(headerOf(refused, "content-encoding"), undefined);
 });
 
-test("/debug/vars is JSON with sorted keys; pprof and traces are not there", async () => {
+test("/debug/vars is JSON with sorted keys, and pprof and traces are not served", async () => {
   const response = await harness.get("/debug/vars");
   assert.equal(headerOf(response, "content-type"), "application/json; charset=utf-8");
   const parsed = JSON.parse(response.body) as { [name: string]: unknown };
@@ -208,7 +211,7 @@ test("/debug/vars is JSON with sorted keys; pprof and traces are not there", asy
   }
 });
 
-test("the router: 404 in plain text, redirects to clean paths and to /v3/, 400 for no path", async () => {
+test("the router returns plain-text 404s, redirects to clean paths and /v3/, and returns 400 for a non-path target", async () => {
   for (const path of ["/", "/nosuch", "/v2/keys/foo", "/v3alpha/kv/range", "/Version"]) {
     const response = await harness.get(path);
     assert.equal(`${response.status} ${response.body}`, "404 404 page not found\n", path);
@@ -250,7 +253,7 @@ test("connections stay open without a Connection header, as Go's do", async () =
   await connection.closed;
 });
 
-test("an upgrade to HTTP/2 is answered over HTTP/1.1, and so is one that is no WebSocket", async () => {
+test("an h2c upgrade or an invalid WebSocket upgrade is served over HTTP/1.1", async () => {
   for (const upgrade of ["h2c", "websocket"]) {
     const connection = harness.open(
       `GET /version HTTP/1.1\r\nHost: a\r\nConnection: Upgrade, HTTP2-Settings\r\nUpgrade: ${upgrade}\r\nHTTP2-Settings: AAMAAABkAAQAAP__\r\n\r\n`,
@@ -263,7 +266,7 @@ test("an upgrade to HTTP/2 is answered over HTTP/1.1, and so is one that is no W
   }
 });
 
-test("garbage and oversized heads end the connection, not the process", async () => {
+test("garbage and oversized headers close the connection without crashing the process", async () => {
   const garbage = await harness.raw(harness.ports.client, Buffer.from("\0\x01\x02\r\n\r\n"));
   assert.equal(garbage.status, 400);
   const huge = `GET / HTTP/1.1\r\nHost: a\r\nX: ${"x".repeat(1_200_000)}\r\n\r\n`;
@@ -287,7 +290,7 @@ test("metrics listeners serve four endpoints, peer listeners /version; neither h
   }
 });
 
-test("the host whitelist refuses with 421 on plain connections", async () => {
+test("the host whitelist rejects other hosts with 421 on plaintext connections", async () => {
   const strict = await Harness.start({
     hostWhitelist: ["good.example", "::1"],
     corsOrigins: ["http://a.example:1", "http://b.example"],
@@ -319,7 +322,7 @@ test("the host whitelist refuses with 421 on plain connections", async () => {
   }
 });
 
-test("accessRefusal() on TLS: no host check; a common name is refused at the gateway alone", () => {
+test("accessRefusal() skips the host check on TLS, and rejects a common name only on gateway paths", () => {
   const rules: AccessRules = {
     hostWhitelist: ["good"],
     corsOrigins: ["*"],
@@ -361,7 +364,7 @@ test("a raw route gets uncleaned paths and OPTIONS, without CORS headers", async
   }
 });
 
-test("--enable-grpc-gateway=false leaves 404 below /v3/", async () => {
+test("--enable-grpc-gateway=false returns 404 under /v3/", async () => {
   const bare = await Harness.start({ enableGrpcGateway: false });
   try {
     for (const path of ["/v3/kv/range", "/v3"]) {
@@ -372,7 +375,7 @@ test("--enable-grpc-gateway=false leaves 404 below /v3/", async () => {
   }
 });
 
-test("close() lets a running answer finish and drops idle connections", async () => {
+test("close() lets an in-flight response finish and drops idle connections", async () => {
   const own = await Harness.start();
   let release = (): void => {};
   own.probe.read = () => new Promise((resolve) => (release = resolve));
@@ -411,7 +414,7 @@ test("parseTarget() and cleanPath() follow Go", () => {
   }
 });
 
-test("pathBytesOf() has the bytes of the path that parseTarget() gives as text", () => {
+test("pathBytesOf() returns the bytes of the path that parseTarget() returns as a string", () => {
   for (const [target, bytes] of [
     ["/v2/%6beys/x?a=/v2/keys/y", "/v2/keys/x"],
     ["http://host/v2/keys/%C3%A9#x", "/v2/keys/\xc3\xa9"],
@@ -423,13 +426,13 @@ test("pathBytesOf() has the bytes of the path that parseTarget() gives as text",
   assert.equal(pathBytesOf("/v2/keys/%ff"), "/v2/keys/\xff");
 });
 
-test("a redirect keeps what is escaped in the path", async () => {
+test("a redirect preserves percent-encoding in the path", async () => {
   const response = await harness.request(harness.ports.client, "PUT", "/v2/keys//a%3Fb%23c?x=1");
   assert.equal(response.status, 307);
   assert.equal(headerOf(response, "location"), "/v2/keys/a%3Fb%23c?x=1");
 });
 
-test("NodeExchange tells of a client that is gone, also whoever asks later", () => {
+test("NodeExchange reports a client disconnect, also to listeners added later", () => {
   const response = Object.assign(new EventEmitter(), { writableFinished: false });
   const exchange = new NodeExchange(
     { headers: {}, httpVersion: "1.0" } as IncomingMessage,

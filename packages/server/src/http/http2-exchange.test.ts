@@ -74,7 +74,7 @@ function request(
   });
 }
 
-test("the client router answers requests that came over HTTP/2", async () => {
+test("the client router serves HTTP/2 requests", async () => {
   const version = await request("GET", "/version");
   assert.equal(version.headers[":status"], 200);
   assert.equal(version.headers["content-type"], "application/json");
@@ -84,14 +84,14 @@ test("the client router answers requests that came over HTTP/2", async () => {
   assert.equal(`${missing.headers[":status"]} ${missing.body}`, "404 404 page not found\n");
 });
 
-test("a client has the same address over HTTP/2 on all its connections", async () => {
+test("an HTTP/2 client has the same remote address on all its connections", async () => {
   assert.equal((await request("GET", "/address")).body, "127.0.0.1");
   const addressOf = (address: string): string =>
     new Http2Exchange({ peer: { address }, onCancel() {} } as unknown as HttpCall).remoteAddress;
   assert.deepEqual(["[fe80::1%eth0]:2379", "::1", ""].map(addressOf), ["fe80::1%eth0", "::1", ""]);
 });
 
-test("the gateway answers over HTTP/2, unary and streaming", async () => {
+test("the gateway serves unary and streaming calls over HTTP/2", async () => {
   const range = await request("POST", "/v3/kv/range", '{"key":"YQ=="}');
   assert.equal(range.body, '{"count":"3"}');
   const failed = await request("POST", "/v3/kv/range", "nope");
@@ -100,7 +100,7 @@ test("the gateway answers over HTTP/2, unary and streaming", async () => {
   assert.equal(watch.body, '{"result":{"created":true}}\n{"result":{"created":true}}\n');
 });
 
-test("a watch is answered while the client leaves its request open", async () => {
+test("a watch responds while the client keeps its request stream open", async () => {
   const stream = session.request({ ":method": "POST", ":path": "/v3/watch" });
   stream.write("{}");
   const [first] = (await once(stream, "data")) as [Buffer];
@@ -111,7 +111,7 @@ test("a watch is answered while the client leaves its request open", async () =>
   await once(stream, "end");
 });
 
-test("a cut answer does not end like a whole one, and whoever makes it is told", async () => {
+test("an aborted response resets the stream and notifies the handler", async () => {
   const stream = session.request({ ":method": "GET", ":path": "/cut" });
   const [error] = (await once(stream, "error")) as [NodeJS.ErrnoException];
   assert.equal(error.code, "ERR_HTTP2_STREAM_ERROR");
@@ -119,7 +119,7 @@ test("a cut answer does not end like a whole one, and whoever makes it is told",
   assert.equal(cutsTold, 1);
 });
 
-test("an unfinished request counts in the gateway's bound until its stream is cut", async () => {
+test("an incomplete request counts toward the gateway's limit until its stream is reset", async () => {
   const { incomplete } = harness.edges.gateway!;
   const turn = () => new Promise((resolve) => setImmediate(resolve));
   const stream = session.request({ ":method": "POST", ":path": "/v3/kv/range" });

@@ -1,4 +1,4 @@
-/** Connections whose client is gone or silent do not stay for ever. */
+/** Tests that connections from dead or idle clients are eventually closed. */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -20,7 +20,7 @@ interface Site {
   readonly port: number;
   readonly time: FakeTime;
   readonly listener: ClientListener;
-  /** A connection that is open on both sides. */
+  /** Opens a connection and waits until it is established. */
   open(): Promise<Socket>;
 }
 
@@ -73,7 +73,7 @@ test("ClientListener relies on Node.js to spread a burst of accepts over iterati
   }
 });
 
-test("ClientListener reads a few first requests in each turn, and each of them", async (t) => {
+test("ClientListener reads a limited number of first requests per iteration, and eventually all of them", async (t) => {
   const { time, open } = await openSite(t, 60_000);
   const clients = await Promise.all(Array.from({ length: 40 }, open));
   let respondedCount = 0;
@@ -113,7 +113,7 @@ for (const [title, goOn, respondedCount] of [
   });
 }
 
-test("ClientListener has the system ask silent clients after 30 s whether they are there", {
+test("ClientListener enables TCP keepalive probes after 30 s of inactivity", {
   skip: existsSync("/proc/net/tcp") ? false : "no /proc/net/tcp on this system",
 }, async (t) => {
   const { port, open } = await openSite(t, 60_000);
@@ -132,7 +132,7 @@ test("ClientListener has the system ask silent clients after 30 s whether they a
   assert.ok(seconds > 0 && seconds <= 30, `${seconds} s`);
 });
 
-test("ClientListener takes the place of a Unix socket that a killed process left, and of no other", async (t) => {
+test("ClientListener replaces a Unix socket only if a killed process left it behind", async (t) => {
   const directory = mkdtempSync(join(tmpdir(), "kvorum-listener-"));
   t.after(() => rmSync(directory, { recursive: true }));
   const path = join(directory, "a:0");
@@ -159,7 +159,7 @@ test("ClientListener takes the place of a Unix socket that a killed process left
   await once(socket, "connect");
 });
 
-test("HttpEndpoint ends a connection that is idle after its answer", async (t) => {
+test("HttpEndpoint closes a connection that is idle after its response", async (t) => {
   const { open } = await openSite(t, 20);
   const client = await open();
   client.write("GET / HTTP/1.1\r\nHost: a\r\n\r\n");
@@ -167,10 +167,10 @@ test("HttpEndpoint ends a connection that is idle after its answer", async (t) =
   await once(client, "close");
 });
 
-test("ClientListener ends a connection that never says what it wants", async (t) => {
+test("ClientListener closes a connection that never sends data", async (t) => {
   const { time, open } = await openSite(t, 60_000);
   const client = await open();
-  // The other side has it as soon as it waits for its first byte.
+  // The listener has accepted the connection once its first-byte timer is set.
   while (time.waitingCount === 0) await setImmediate();
   client.resume();
   time.advance(10_000);

@@ -1,4 +1,4 @@
-/** Connections that wait for the member: a bounded number, whatever listener they came to. */
+/** Tests that the number of connections waiting for the member is bounded across all listeners. */
 
 import assert from "node:assert/strict";
 import { Socket } from "node:net";
@@ -19,7 +19,7 @@ function waiting(maxCount: number) {
   return { loop, held, add };
 }
 
-test("HeldConnections closes the oldest beyond the limit of all listeners together", () => {
+test("HeldConnections closes the oldest connections above a limit shared by all listeners", () => {
   const { held, add } = waiting(3);
   const [one, other] = [{}, {}];
   const sockets = [...add(one, 2), ...add(other, 3)];

@@ -4,7 +4,7 @@ import { FakeHeap, type HttpResult, MemoryServer } from "../testing/memory-serve
 
 const key = btoa("k");
 
-/** A server that has lease 1 and whose heap is filled to this share. */
+/** Starts a server that has lease 1, with the fraction `share` of its heap in use. */
 async function filledTo(t: TestContext, share: number): Promise<MemoryServer> {
   const server = await new MemoryServer(t).start();
   await server.v3("lease/grant", { ID: 1, TTL: 600 });

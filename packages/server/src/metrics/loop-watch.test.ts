@@ -4,7 +4,7 @@ import { FakeTime } from "@kvorum/base/testing";
 import { Gauge, Histogram, Labelled, LoopHolds } from "@kvorum/telemetry";
 import { watchLoop } from "./loop-watch.ts";
 
-test("watchLoop() parts a late timer into what was noted, waits for a processor, and the rest", () => {
+test("watchLoop() splits timer lateness into recorded causes, CPU wait time and a remainder", () => {
   const time = new FakeTime();
   const longest = new Labelled(["cause"], () => new Gauge());
   const holds = new LoopHolds(new Labelled(["cause"], () => new Histogram([1])), longest);

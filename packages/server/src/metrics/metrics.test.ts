@@ -14,7 +14,7 @@ import { createServerMetrics } from "./families.ts";
 import { GrpcMetrics } from "./grpc-metrics.ts";
 import { readProcessFacts, registerProcessMetrics } from "./process-metrics.ts";
 
-/** Families that etcd 3.7.1 exposes and this program does not, each with its reason. */
+/** Metric families that etcd 3.7.1 exposes and Kvorum does not, each with the reason. */
 const missing: ReadonlyMap<string, string> = new Map([]);
 
 interface Seen {
@@ -23,7 +23,7 @@ interface Seen {
   readonly bounds: string;
 }
 
-/** Name, type, labels and bounds of everything on a page. */
+/** Parses the name, type, labels and bucket bounds of every family on a metrics page. */
 function parsePage(page: string): Map<string, Seen> {
   const seen = new Map<string, Seen>();
   const types = new Map<string, string>();
@@ -63,7 +63,9 @@ function fullPage(): string {
 const file = goldenFile("metrics-3.7.1.tsv");
 const skip = file === null ? "no recordings here" : false;
 
-test("every family of etcd 3.7.1 has its name, type, labels and bounds", { skip }, () => {
+test("every metric family of etcd 3.7.1 has the same name, type, labels and bucket bounds", {
+  skip,
+}, () => {
   const ours = parsePage(fullPage());
   for (const line of readFileSync(file!, "utf8").split("\n")) {
     if (line === "" || line.startsWith("#")) continue;
@@ -76,7 +78,7 @@ test("every family of etcd 3.7.1 has its name, type, labels and bounds", { skip 
   }
 });
 
-test("families are ordered by name, declared once, and empty labelled ones leave no trace", () => {
+test("families are sorted by name and declared once, and empty labelled families are omitted", () => {
   const registry = new MetricsRegistry();
   const metrics = createServerMetrics(registry);
   const page = registry.expose();
@@ -92,7 +94,7 @@ test("families are ordered by name, declared once, and empty labelled ones leave
   assert.throws(() => createServerMetrics(registry), /is declared twice/);
 });
 
-test("labels are ordered by name and escaped, series by values", () => {
+test("labels are escaped and sorted by name, and series are sorted by label values", () => {
   const registry = new MetricsRegistry();
   const metrics = createServerMetrics(registry);
   metrics.healthchecks.child("readyz", "b", "success").increment();
@@ -106,7 +108,7 @@ test("labels are ordered by name and escaped, series by values", () => {
   ]);
 });
 
-test("histograms accumulate, bounds inclusive", () => {
+test("histogram buckets are cumulative, with inclusive upper bounds", () => {
   const histogram = new Histogram([1, 2, 4]);
   for (const value of [0.5, 1, 1.5, 2, 4, 5]) histogram.observe(value);
   const registry = new MetricsRegistry();
@@ -164,7 +166,7 @@ test("gauges read from a source at scrape time", () => {
   assert.equal(gauge.value, 8);
 });
 
-test("a labelled family stops showing new series at its bound, and goes on counting", () => {
+test("a labelled family stops exposing new series at its limit, but keeps counting", () => {
   const family = new Labelled(["v"], () => new Counter());
   for (let i = 0; i < 5000; i++) family.child(String(i)).increment();
   assert.equal(family.children().length, 2000);
@@ -207,7 +209,7 @@ test("grpc_server_handling_seconds observes seconds when metrics are extensive",
   assert.ok(page.includes(`grpc_server_handling_seconds_sum{${labels}} 0.01\n`));
 });
 
-test("readProcessFacts() reads Linux's files, with blanks in the process name", () => {
+test("readProcessFacts() parses Linux's /proc files, even with spaces in the process name", () => {
   const files: { readonly [path: string]: string } = {
     "/proc/self/stat":
       "7 (a b) c) S 1 7 7 0 -1 4194560 100 0 0 0 150 50 0 0 20 0 11 0 2000 4096000 1000 18446744073709551615 1",

@@ -29,7 +29,7 @@ for (const host of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
     let text = "";
     for await (const chunk of connect({ host, port: first.port })) text += String(chunk);
     assert.equal(text, "hello");
-    // A server that does not share the port keeps it from others.
+    // A server that does not enable port sharing cannot bind the port.
     const alone = createServer();
     const code = await new Promise((resolve) => {
       alone.on("error", (error: NodeJS.ErrnoException) => resolve(error.code));
@@ -39,7 +39,7 @@ for (const host of ["127.0.0.1", "::1", "::ffff:127.0.0.1"]) {
   });
 }
 
-test("bindSharedPort() names what it could not bind", { skip }, () => {
+test("bindSharedPort() names the address that it could not bind", { skip }, () => {
   assert.throws(() => bindSharedPort({ host: "192.0.2.1", port: 1 }), SystemCallError);
   assert.throws(
     () => bindSharedPort({ host: "localhost", port: 1 }),
@@ -47,7 +47,7 @@ test("bindSharedPort() names what it could not bind", { skip }, () => {
   );
 });
 
-test("shortenTimeSlice() only shortens, and keeps the priority", { skip }, () => {
+test("shortenTimeSlice() never lengthens the time slice or changes the priority", { skip }, () => {
   const hasSlices = release().localeCompare("6.12", "en", { numeric: true }) >= 0;
   const priority = getPriority();
   assert.equal(shortenTimeSlice(500_000), hasSlices);

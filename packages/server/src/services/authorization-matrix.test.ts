@@ -1,6 +1,6 @@
 /**
- * Every RPC, called by every kind of caller, with every option that auth looks at: what the server
- * says must be what the oracle says, and what is refused must change nothing.
+ * Calls every RPC as every kind of caller, with every option that affects authorization. The
+ * server's response must match the oracle's, and a rejected request must have no effect. See
  * docs/spec/reliability.md 11.
  */
 
@@ -27,14 +27,14 @@ import {
 
 const bytes = latin1ToBytes;
 
-// The world --------------------------------------------------------------------------------------
+// Fixture ----------------------------------------------------------------------------------------
 
 const perm = (may: Permission["may"], key: string, rangeEnd = ""): Permission => ({
   may,
   ...span(key, rangeEnd),
 });
 
-/** role: its permissions, as (may, key, range_end). */
+/** Maps each role to its permissions, as (may, key, range_end). */
 const roles: Readonly<Record<string, readonly (readonly [Permission["may"], string, string])[]>> = {
   readKey: [["read", "k", ""]],
   writeKey: [["write", "k", ""]],
@@ -68,7 +68,7 @@ const users = new Map<string, KnownUser>([
   ],
 ]);
 
-/** Leases, and the key that hangs on each. */
+/** Lease IDs, and the keys attached to each lease. */
 const EMPTY_LEASE = 11n;
 const PREFIX_LEASE = 12n;
 const OTHER_LEASE = 13n;
@@ -208,7 +208,7 @@ class World {
     }
   }
 
-  /** The keys and leases as every cell finds them. */
+  /** Restores the keys and leases to the state that every cell expects. */
   repair(): void {
     const { member } = this;
     const { lessor, auth } = member.store;
@@ -228,7 +228,7 @@ class World {
     this.member.apply(RequestField.PUT, put, this.member.store.auth.rootCaller);
   }
 
-  /** Something about auth changes, but nobody's permissions. */
+  /** Makes an auth change that does not affect any user's permissions. */
   change(): void {
     this.#changes++;
     if (this.#changes % 2 === 1) {
@@ -249,7 +249,10 @@ interface Cell {
   readonly title: string;
   readonly request: Uint8Array;
   readonly need: Need;
-  /** The log decides: a change of auth before the entry is applied counts. */
+  /**
+   * Whether the request is authorized at apply time, so that an auth change after the proposal
+   * affects it.
+   */
   readonly isReplicated: boolean;
 }
 
@@ -413,7 +416,7 @@ cell(
   keysNeed([...onLease(PREFIX_LEASE, "read"), ...onLease(OTHER_LEASE, "read")], true),
 );
 
-// Locks and elections queue below p/, with keys of a lease of their own.
+// Locks and elections create their waiter keys under p/, attached to a dedicated lease.
 const lockKey = "p/lock/f";
 const leadKey = "p/lead/f";
 const queuing = (name: string, key: string): Need =>
@@ -540,7 +543,7 @@ const restOfTable: readonly (readonly [path: string, request: Uint8Array, need: 
 ];
 for (const [path, request, need] of restOfTable) cell(path, request, need, "", true);
 
-/** Of these, nobody is asked who they are; a token is not even looked at. */
+/** Paths that need no authentication. They do not even validate a token. */
 const openPaths: ReadonlySet<string> = new Set([
   `${auth}/Authenticate`,
   "/grpc.health.v1.Health/Check",
@@ -557,26 +560,27 @@ const rejections: ReadonlySet<string> = new Set([
   "etcdserver: revision of auth store is old",
 ]);
 
-/** The refusal that a call came to; null where auth let it in. */
+/** Returns the auth error message of a call, or null if the call was authorized. */
 function refusalOf(path: string, need: Need, record: CallRecord): string | null {
   if (path.endsWith("/Watch") && record.messages.length > 0) {
     const { cancelReason } = etcdserverpb.decodeWatchResponse(record.messages[0]!);
     return [...rejections].find((text) => cancelReason.endsWith(text)) ?? null;
   }
   if (rejections.has(record.errorText)) return record.errorText;
-  // Requests name only users that exist, so where root is asked for it is the caller that does not.
+  // Requests only name existing users, so if root is required, "user name not found" refers to the
+  // caller.
   const isOfCaller = need.kind !== "keys" && record.errorText === "etcdserver: user name not found";
   return isOfCaller ? record.errorText : null;
 }
 
-test("every path of the server is in the table", () => {
+test("the table covers every route of the server", () => {
   const listed = new Set([...cells.map(({ path }) => path), ...openPaths]);
   const { routes } = new ServedMemberAlone();
   const missing = [...routes.all()].map(({ path }) => path).filter((path) => !listed.has(path));
   assert.deepEqual(missing, []);
 });
 
-test("every RPC answers every caller as the oracle says", async (t) => {
+test("every RPC authorizes every caller as the oracle predicts", async (t) => {
   let environment = new World();
   let count = 0;
   const counts = new Map<string, number>();
@@ -620,7 +624,7 @@ test("every RPC answers every caller as the oracle says", async (t) => {
   for (const text of [...rejections, "null"]) assert.ok((counts.get(text) ?? 0) > 50, text);
 });
 
-test("without auth nobody is asked, whatever token they bring", async () => {
+test("with auth disabled, requests succeed with any credentials", async () => {
   const member = new ServedMemberAlone({ trustsCertificates: true });
   const put = etcdserverpb.encodePutRequest({ key: bytes("k"), value: utf8ToBytes("v") });
   for (const side of [{}, { metadata: { token: "bogus.99999" } }, { tlsCommonName: "ghost" }]) {

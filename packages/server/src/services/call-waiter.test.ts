@@ -41,7 +41,7 @@ function make() {
   return { waiter, told, waiting };
 }
 
-test("settled() answers a physical compaction once the deletions are done, also one that came too late", () => {
+test("settled() responds to a physical compaction after the deletions finish, even if the revision was already compacted", () => {
   const { message } = new RequestError("Compacted");
   for (const [outcome, expected] of [
     [{ response: ANSWER }, "answered"],
@@ -55,7 +55,7 @@ test("settled() answers a physical compaction once the deletions are done, also 
   }
 });
 
-test("settled() answers at once where no deletion is waited for, or none will come", () => {
+test("settled() responds immediately if there are no deletions to wait for", () => {
   const error = new RequestError("FutureRev");
   for (const [outcome, expected] of [
     [{ response: ANSWER }, "answered"],

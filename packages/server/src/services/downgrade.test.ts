@@ -19,7 +19,7 @@ async function infoOf(member: ServedMemberAlone): Promise<etcdserverpb.Downgrade
   return etcdserverpb.decodeStatusResponse(record.messages[0]!).downgradeInfo;
 }
 
-test("Downgrade goes one minor release down, once at a time", async () => {
+test("Downgrade allows only the previous minor version, and one downgrade at a time", async () => {
   const member = new ServedMemberAlone();
   const { members } = member.store;
   const unknown = "etcdserver: cluster version not found during downgrade";

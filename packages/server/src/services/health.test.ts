@@ -7,7 +7,7 @@ import { HealthState } from "./health.ts";
 const SERVING = 1;
 const NOT_SERVING = 2;
 
-test("a server serves again when the last of several defragmentations has ended", async () => {
+test("the status returns to SERVING when the last concurrent defragmentation finishes", async () => {
   const health = new HealthState();
   const watch = new RecordedCall("/grpc.health.v1.Health/Watch");
   health.watch(watch);
@@ -20,7 +20,7 @@ test("a server serves again when the last of several defragmentations has ended"
   ends[1]!();
   await Promise.all(works);
   assert.equal(health.status[1], SERVING);
-  // Each change once.
+  // Each status change is sent once.
   assert.deepEqual(
     watch.messages.map((message) => message[1]),
     [SERVING, NOT_SERVING, SERVING],

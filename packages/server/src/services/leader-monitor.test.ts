@@ -3,7 +3,7 @@ import { test } from "node:test";
 import type { StreamCall } from "@kvorum/http2";
 import { LeaderMonitor } from "./leader-monitor.ts";
 
-/** A stream with its metadata; what it was failed with goes into the log. */
+/** Creates a fake stream with the given `hasleader` metadata. Failures are appended to `log`. */
 function stream(name: string, hasleader: string | undefined, log: string[]): StreamCall {
   const call = {
     isOpen: true,
@@ -16,7 +16,7 @@ function stream(name: string, hasleader: string | undefined, log: string[]): Str
   return call as unknown as StreamCall;
 }
 
-test("guard() ends streams after three looks in a row without a leader, and only those", () => {
+test("guard() fails streams only after three consecutive checks find no leader", () => {
   const due: (() => void)[] = [];
   const member = { hasLeader: true };
   const monitor = new LeaderMonitor(member, {
@@ -49,5 +49,5 @@ test("guard() ends streams after three looks in a row without a leader, and only
   assert.deepEqual(log, []);
   look();
   assert.deepEqual(log, ["careful: etcdserver: no leader", "ended"]);
-  assert.equal(due.length, 0, "nobody is left to watch over");
+  assert.equal(due.length, 0, "no timer remains once no stream is guarded");
 });

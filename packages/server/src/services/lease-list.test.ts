@@ -1,4 +1,4 @@
-/** LeaseLeases of many leases, which is answered in slices, and what may come between two. */
+/** Tests the time-sliced LeaseLeases response for many leases, including changes between slices. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -17,7 +17,7 @@ const MANY = 5000;
 class Site {
   readonly member = new ServedMemberAlone({ trustsCertificates: true });
   readonly #routes = new GrpcRoutes();
-  /** One step of the job under way; false where there is none. */
+  /** Runs one step of the current job. Returns false if there is no job. */
   step: () => boolean = () => false;
 
   constructor(leasesCount: number) {
@@ -63,7 +63,9 @@ class Site {
     this.apply(RequestField.PUT, etcdserverpb.encodePutRequest({ key: bytes(key), lease }));
   }
 
-  /** Users root and reader, who may read all keys with `k`. */
+  /**
+   * Enables auth with the users root and reader. The reader may read all keys with the prefix `k`.
+   */
   enableAuth(): void {
     const options = { noPassword: true };
     for (const name of ["root", "reader"]) {
@@ -106,17 +108,17 @@ function idsOf(call: RecordedCall): bigint[] {
   return etcdserverpb.decodeLeaseLeasesResponse(call.messages[0]!).leases.map(({ ID }) => ID);
 }
 
-/** Those granted last end first. */
+/** Returns lease IDs in expiry order: the leases granted last expire first. */
 function descending(count: number): bigint[] {
   return Array.from({ length: count }, (_, i) => BigInt(count - i));
 }
 
-test("few leases are listed at once", () => {
+test("a few leases are listed synchronously", () => {
   const site = new Site(100);
   assert.deepEqual(idsOf(site.list()), descending(100));
 });
 
-test("many leases are listed in slices, as they were at the first one", () => {
+test("many leases are listed in slices, as of the first slice", () => {
   const site = new Site(MANY);
   const call = site.list();
   assert.equal(call.isSilent, true);
@@ -132,7 +134,7 @@ test("many leases are listed in slices, as they were at the first one", () => {
   assert.deepEqual(idsOf(call), descending(MANY));
 });
 
-test("a lease with a key that the caller may not read refuses the list", () => {
+test("listing is denied if a lease has a key that the caller may not read", () => {
   const site = new Site(MANY);
   site.put("k1", 1n);
   site.enableAuth();
@@ -145,9 +147,9 @@ test("a lease with a key that the caller may not read refuses the list", () => {
   assert.equal(refused.errorText, new RequestError("PermissionDenied").message);
 });
 
-test("a permission that is taken away between two slices refuses the list", () => {
+test("listing fails if a permission is revoked between slices", () => {
   const site = new Site(MANY);
-  // Looked at first.
+  // This lease is checked first.
   site.put("k1", BigInt(MANY));
   site.enableAuth();
   for (let stepsBefore = 1; ; stepsBefore++) {
@@ -164,7 +166,7 @@ test("a permission that is taken away between two slices refuses the list", () =
   }
 });
 
-test("the work ends when the client has gone", () => {
+test("the job stops when the client cancels", () => {
   const site = new Site(MANY);
   const call = site.list();
   site.step();

@@ -14,7 +14,7 @@ const text = bytesToUtf8;
 const LOCK = "/v3lockpb.Lock/Lock";
 const ELECTION = "/v3electionpb.Election";
 
-/** Lets everything happen that happens without time. */
+/** Lets pending microtasks run without advancing time. */
 async function turns(): Promise<void> {
   for (let turn = 0; turn < 200; turn++) await Promise.resolve();
 }
@@ -75,7 +75,7 @@ function failsWith(record: CallRecord, message: string): void {
   assert.deepEqual([record.status, record.errorText], [GrpcStatus.Unknown, message]);
 }
 
-test("Lock gives the lock to one caller after the other, in their order", async () => {
+test("Lock grants the lock to callers in FIFO order", async () => {
   const site = new Site(1n, 2n, 31n);
   const first = await site.lock(1n);
   assert.equal(lockKey(first), "jobs/1");
@@ -91,7 +91,7 @@ test("Lock gives the lock to one caller after the other, in their order", async 
   assert.equal(lockKey(third), "jobs/1f");
 });
 
-test("Lock answers the holder again at once, with the same key", async () => {
+test("Lock returns the same key immediately if the caller already holds the lock", async () => {
   const site = new Site(1n);
   const { revision } = site.member.store;
   assert.equal(lockKey(await site.lock(1n)), "jobs/1");
@@ -99,7 +99,7 @@ test("Lock answers the holder again at once, with the same key", async () => {
   assert.equal(site.member.store.revision, revision + 1);
 });
 
-test("Lock without a lease gets one that ends in a minute", async () => {
+test("Lock without a lease grants one with a 60-second TTL", async () => {
   const site = new Site();
   const key = lockKey(await site.call(LOCK, v3lockpb.encodeLockRequest({ name })));
   const leaseId = BigInt(`0x${key.slice("jobs/".length)}`);
@@ -107,7 +107,7 @@ test("Lock without a lease gets one that ends in a minute", async () => {
   assert.equal(life?.grantedTtlSeconds, 60);
 });
 
-test("a caller that goes away leaves the queue, and so does its lease if it brought none", async () => {
+test("canceling Lock deletes the waiter key and revokes an implicitly granted lease", async () => {
   const site = new Site(1n, 2n);
   await site.lock(1n);
   const waiting = await site.lock(2n);
@@ -120,7 +120,7 @@ test("a caller that goes away leaves the queue, and so does its lease if it brou
   assert.equal(site.member.store.lessor.list().length, 2);
 });
 
-test("a waiter whose token ends leaves the queue all the same", async () => {
+test("a waiter is removed from the queue even if its token is no longer valid", async () => {
   const site = new Site(1n, 2n);
   const { member } = site;
   const apply = (field: number, request: Uint8Array): void =>
@@ -149,7 +149,7 @@ test("a waiter whose token ends leaves the queue all the same", async () => {
   assert.equal(member.store.lessor.list().length, 2);
 });
 
-test("Lock tells whoever lost its lease while waiting", async () => {
+test("Lock fails if the caller's lease is lost while waiting", async () => {
   const site = new Site(1n, 2n);
   await site.lock(1n);
   const waiting = await site.lock(2n);
@@ -159,14 +159,14 @@ test("Lock tells whoever lost its lease while waiting", async () => {
   failsWith(waiting, "mutex: session is expired");
 });
 
-test("failures of the inner calls arrive as Unknown with their text", async () => {
+test("errors of local calls are returned as Unknown with their original message", async () => {
   const site = new Site();
   failsWith(await site.lock(77n), errorTable.LeaseNotFound.text);
   const unlock = await site.call("/v3lockpb.Lock/Unlock", v3lockpb.encodeUnlockRequest({}));
   failsWith(unlock, errorTable.EmptyKey.text);
 });
 
-test("Campaign makes leaders one after the other; Proclaim and Resign are theirs alone", async () => {
+test("Campaign elects leaders in order, and only the leader can Proclaim or Resign", async () => {
   const site = new Site(1n, 2n);
   const first = wonLeader(await site.campaign(1n, "a"));
   const second = await site.campaign(2n, "b");
@@ -180,13 +180,13 @@ test("Campaign makes leaders one after the other; Proclaim and Resign are theirs
     site.call(`${ELECTION}/Resign`, v3electionpb.encodeResignRequest({ leader }));
   assert.equal((await resign({ ...first, rev: 1 })).status, GrpcStatus.OK);
   await turns();
-  assert.equal(second.status, null, "a resignation of another leadership changes nothing");
+  assert.equal(second.status, null, "Resign with a different leader key has no effect");
   await resign(first);
   await turns();
   assert.equal(text(wonLeader(second).key), "jobs/2");
 });
 
-test("a proclamation that does not name the lease leaves the key on it", async () => {
+test("Proclaim without a lease ID keeps the key attached to its lease", async () => {
   const site = new Site(1n);
   const leader = wonLeader(await site.campaign(1n, "a"));
   const request = { leader: { ...leader, lease: 0n }, value: utf8ToBytes("b") };
@@ -195,7 +195,7 @@ test("a proclamation that does not name the lease leaves the key on it", async (
   assert.deepEqual(site.keys(), []);
 });
 
-test("Observe sends each leader and each of its proclamations", async () => {
+test("Observe sends each new leader and each proclaimed value", async () => {
   const site = new Site(1n, 2n);
   const request = v3electionpb.encodeLeaderRequest({ name });
   failsWith(await site.call(`${ELECTION}/Leader`, request), "election: no leader");
@@ -218,7 +218,7 @@ test("Observe sends each leader and each of its proclamations", async () => {
   assert.equal(site.member.store.watchHub.counters.watchersCount, 0);
 });
 
-test("Proclaim and Resign ask for the leader", async () => {
+test("Proclaim and Resign require the leader field", async () => {
   const site = new Site();
   const missing = '"leader" field must be provided';
   failsWith(await site.call(`${ELECTION}/Proclaim`, new Uint8Array(0)), missing);

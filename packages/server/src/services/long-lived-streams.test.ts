@@ -5,7 +5,7 @@ import { GrpcStatus } from "@kvorum/proto";
 import { RecordedCall, ServedMemberAlone } from "../testing/served-member-alone.ts";
 import { LongLivedStreams, SWEEP_INTERVAL_MS } from "./long-lived-streams.ts";
 
-test("LongLivedStreams ends those that are open, and those that come later", () => {
+test("LongLivedStreams.stop() fails open streams and streams added later", () => {
   const streams = new LongLivedStreams(new FakeTime());
   const ended: number[] = [];
   const calls = Array.from({ length: 200 }, (_, i) => {
@@ -28,7 +28,7 @@ test("LongLivedStreams ends those that are open, and those that come later", () 
   assert.equal(ended.at(-1), -1);
 });
 
-test("LongLivedStreams lets go of streams that are over, also where no others come", () => {
+test("LongLivedStreams releases finished streams even if no new streams are added", () => {
   const time = new FakeTime();
   const streams = new LongLivedStreams(time);
   const calls = Array.from({ length: 1000 }, () => new RecordedCall("/a/Watch"));
@@ -41,7 +41,7 @@ test("LongLivedStreams lets go of streams that are over, also where no others co
   assert.deepEqual([streams.size, time.waitingCount], [0, 0]);
 });
 
-test("LongLivedStreams leaves no timer behind when it is closed", () => {
+test("LongLivedStreams.close() leaves no pending timer", () => {
   const time = new FakeTime();
   const streams = new LongLivedStreams(time);
   const [one, other] = [new RecordedCall("/a/Watch"), new RecordedCall("/a/Watch")];
@@ -52,7 +52,7 @@ test("LongLivedStreams leaves no timer behind when it is closed", () => {
   assert.deepEqual([one.isOpen, other.isOpen], [true, true]);
 });
 
-test("a member that stops ends the streams of all services that have no end", async () => {
+test("stopping a member fails the long-lived streams of all services", async () => {
   const member = new ServedMemberAlone();
   const nothing = new Uint8Array(0);
   const calls = await Promise.all(

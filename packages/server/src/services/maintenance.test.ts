@@ -9,7 +9,7 @@ import { RecordedCall, ServedMemberAlone } from "../testing/served-member-alone.
 import { registerMaintenance } from "./maintenance.ts";
 
 for (const method of ["Hash", "HashKV"]) {
-  test(`${method} ends its work when the caller has gone`, () => {
+  test(`${method} stops its job when the client cancels`, () => {
     const path = `/etcdserverpb.Maintenance/${method}`;
     const routes = new GrpcRoutes();
     let endedCount = 0;
@@ -28,7 +28,7 @@ for (const method of ["Hash", "HashKV"]) {
 const NOTHING = new Uint8Array(0);
 const SNAPSHOT = "/etcdserverpb.Maintenance/Snapshot";
 
-test("Snapshot without room for the file fails the call, not the member", async () => {
+test("Snapshot fails the call but not the member if the disk is full", async () => {
   const member = new ServedMemberAlone();
   const cause = Object.assign(new Error("no space left on device"), { code: "ENOSPC" });
   const full = new StorageError("write-failed", { action: "write", path: "tmp-export-1", cause });
@@ -38,7 +38,7 @@ test("Snapshot without room for the file fails the call, not the member", async 
   assert.match(call.errorText, /no space left on device/);
 });
 
-test("Snapshot that finds the member's own store broken ends the member", async () => {
+test("Snapshot fails the member if the member's store is broken", async () => {
   const member = new ServedMemberAlone();
   const failures: unknown[] = [];
   member.fail = ((error) => void failures.push(error)) as typeof member.fail;
@@ -49,7 +49,7 @@ test("Snapshot that finds the member's own store broken ends the member", async 
   assert.deepEqual(failures, [broken]);
 });
 
-test("Snapshot ends its export when the caller has gone", async () => {
+test("Snapshot aborts the export when the client cancels", async () => {
   const member = new ServedMemberAlone();
   const signals: AbortSignal[] = [];
   member.exportDatabase = (signal) => {
@@ -67,7 +67,7 @@ test("Snapshot ends its export when the caller has gone", async () => {
   assert.equal(call.status, GrpcStatus.Canceled);
 });
 
-test("Snapshot leaves turns to others though the caller takes all at once", async () => {
+test("Snapshot yields to the event loop even without backpressure", async () => {
   const member = new ServedMemberAlone();
   const sizeBytes = 4 << 20;
   const read = (_offset: number, length: number): Uint8Array => new Uint8Array(length);

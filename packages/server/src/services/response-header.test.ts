@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { etcdserverpb } from "@kvorum/proto";
 import { ResponseHeaders } from "./response-header.ts";
 
-test("ResponseHeaders.field() is the header field of a response", () => {
+test("ResponseHeaders.field() encodes the header field of a response", () => {
   const headers = new ResponseHeaders({
     clusterId: 0xcdf818194e3a8c32n,
     memberId: 0x8e9e05c52164694dn,

@@ -1,4 +1,4 @@
-/** Answers that are made in slices, and what may come between two of them. */
+/** Tests time-sliced responses, including changes between slices. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -16,7 +16,7 @@ import type { RunSliced } from "./maintenance.ts";
 
 const KEYS = 6000;
 
-/** Runs jobs a slice at a time, when the test says so. */
+/** Runs jobs one slice at a time, under the test's control. */
 class SteppedJobs {
   #job: { step(): boolean; abort(): void } | null = null;
   #isClosed = false;
@@ -67,7 +67,7 @@ class SteppedJobs {
     this.abort();
   }
 
-  /** As before a snapshot of the leader replaces the store. */
+  /** Aborts the job, as the member does before a leader snapshot replaces the store. */
   abort(): void {
     const job = this.#job!;
     this.#job = null;
@@ -121,7 +121,10 @@ class Site {
     assert.equal(error, null);
   }
 
-  /** Asks for the keys of the lease, which the member finds at once; they are to be checked. */
+  /**
+   * Starts a LeaseTimeToLive call with keys. Returns after the keys are found but before their
+   * permission checks finish.
+   */
   async timeToLive(): Promise<RecordedCall> {
     const path = "/etcdserverpb.Lease/LeaseTimeToLive";
     const call = new RecordedCall(path, { tlsCommonName: "reader" });
@@ -153,7 +156,7 @@ function keysCount(call: RecordedCall): number {
   return counts.reduce((sum, count) => sum + count, 0);
 }
 
-/** A stream that has sent some of its chunks. */
+/** Returns a stream that has sent some of its chunks. */
 function begunStream(): { site: Site; call: RecordedCall } {
   const site = new Site();
   const call = site.streamRange();
@@ -162,7 +165,7 @@ function begunStream(): { site: Site; call: RecordedCall } {
   return { site, call };
 }
 
-test("RangeStream goes on where it was when the store is replaced between two slices", () => {
+test("RangeStream resumes if the store is replaced between slices", () => {
   const { site, call } = begunStream();
   site.jobs.abort();
   site.member.store.reload(site.member.store.backend);
@@ -170,7 +173,7 @@ test("RangeStream goes on where it was when the store is replaced between two sl
   assert.deepEqual([call.status, keysCount(call)], [0, KEYS]);
 });
 
-test("RangeStream ends when a permission is taken away between two slices", () => {
+test("RangeStream fails if a permission is revoked between slices", () => {
   const { site, call } = begunStream();
   site.revokePermission();
   const sentCount = call.messages.length;
@@ -179,7 +182,7 @@ test("RangeStream ends when a permission is taken away between two slices", () =
   assert.equal(call.messages.length, sentCount, "nothing more was sent");
 });
 
-test("RangeStream leaves nothing behind when the client has gone", () => {
+test("RangeStream releases its resources when the client cancels", () => {
   const { site, call } = begunStream();
   call.cancel();
   assert.equal(site.jobs.isIdle, true);
@@ -230,7 +233,7 @@ test("RangeStream fails when the member stops", () => {
   assert.equal(call.errorText, new RequestError("Stopped").message);
 });
 
-test("LeaseTimeToLive checks many keys in slices, anew when the store is replaced", async () => {
+test("LeaseTimeToLive checks many keys in slices and restarts if the store is replaced", async () => {
   const site = new Site();
   const call = await site.timeToLive();
   site.jobs.abort();
@@ -240,7 +243,7 @@ test("LeaseTimeToLive checks many keys in slices, anew when the store is replace
   assert.deepEqual([call.status, TTL, keys.length], [0, 9, KEYS]);
 });
 
-test("LeaseTimeToLive gives no keys when a permission is taken away between two slices", async () => {
+test("LeaseTimeToLive returns no keys if a permission is revoked between slices", async () => {
   const site = new Site();
   const call = await site.timeToLive();
   site.revokePermission();
@@ -249,7 +252,7 @@ test("LeaseTimeToLive gives no keys when a permission is taken away between two 
   assert.equal(call.messages.length, 0);
 });
 
-test("LeaseTimeToLive ends its work when the client has gone", async () => {
+test("LeaseTimeToLive stops its job when the client cancels", async () => {
   const site = new Site();
   const call = await site.timeToLive();
   call.cancel();

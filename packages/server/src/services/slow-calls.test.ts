@@ -38,7 +38,7 @@ function logged(call: Partial<SlowCall>): { [name: string]: unknown } {
   return JSON.parse(lines[0]!);
 }
 
-test("CallLog warns of slow calls, and has a line for each while the level is debug", () => {
+test("CallLog warns about slow calls, and logs every call at debug level", () => {
   const lines: string[] = [];
   const write = (text: string | Uint8Array): void => {
     lines.push((JSON.parse(String(text)) as { level: string }).level);
@@ -64,7 +64,7 @@ test("CallLog warns of slow calls, and has a line for each while the level is de
 
 const key = utf8ToBytes("slow-key");
 
-test("logSlowCall() names a put by its key and the size of its value, as etcd does", () => {
+test("logSlowCall() logs the key and value size of a put, as etcd does", () => {
   const request = etcdserverpb.encodePutRequest({ key, value: utf8ToBytes("secret"), lease: 7n });
   const { level, msg, ts: _, caller: __, ...fields } = logged({ request, responseBytes: 28 });
   assert.deepEqual([level, msg], ["warn", "request stats"]);
@@ -81,7 +81,7 @@ test("logSlowCall() names a put by its key and the size of its value, as etcd do
   });
 });
 
-test("logSlowCall() counts what a range found and what a transaction ran", () => {
+test("logSlowCall() counts the results of a range and the executed operations of a transaction", () => {
   const range = logged({
     path: "/etcdserverpb.KV/Range",
     request: etcdserverpb.encodeRangeRequest({ key, limit: 3, sortOrder: 2, keysOnly: true }),
@@ -108,7 +108,7 @@ test("logSlowCall() counts what a range found and what a transaction ran", () =>
   );
 });
 
-test("logSlowCall() shows what is left of a long request, and nothing of other services", () => {
+test("logSlowCall() logs a truncated request, and omits the request content for other services", () => {
   const whole = etcdserverpb.encodePutRequest({ key, value: new Uint8Array(5000) });
   const put = logged({ request: whole.subarray(0, 1024), requestBytes: whole.length });
   assert.equal(put["request content"], 'key:"slow-key" value_size:5000 ...');

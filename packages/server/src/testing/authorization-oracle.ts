@@ -1,10 +1,10 @@
 /**
- * What auth must answer to a request, written apart from the server: from the rules of
- * docs/spec/api.md 1 and 8.4 to 8.7, by the most naive means. Keys are texts; whether ranges cover
- * a range is found by cutting everything into the pieces between all bounds.
+ * A deliberately naive model of authorization, written independently of the server from the rules
+ * in docs/spec/api.md 1 and 8.4 to 8.7. Keys are strings. Range coverage is checked by splitting
+ * the range at every bound and testing each interval.
  */
 
-/** Behind every key. */
+/** Sorts after every key. */
 const OPEN = "\uffff";
 
 export interface Span {
@@ -13,7 +13,7 @@ export interface Span {
   readonly end: string;
 }
 
-/** (key, range_end) as requests write it. */
+/** Converts a request's (key, range_end) pair to a span. */
 export function span(key: string, rangeEnd = ""): Span {
   if (rangeEnd === "") return { begin: key, end: `${key}\0` };
   return { begin: key, end: rangeEnd === "\0" ? OPEN : rangeEnd };
@@ -28,10 +28,10 @@ export interface KnownUser {
   readonly permissions: readonly Permission[];
 }
 
-/** Who calls: nobody, somebody with a token that is not valid, or a user by name. */
+/** The caller: anonymous, holding an invalid token, or a named user. */
 export type Identity = { readonly nobody: true } | { readonly badToken: true } | { name: string };
 
-/** What a request needs. */
+/** The authorization that a request requires. */
 export type Need =
   | { readonly kind: "nothing" }
   | { readonly kind: "user" }
@@ -41,17 +41,19 @@ export type Need =
   | {
       readonly kind: "keys";
       readonly accesses: readonly Access[];
-      /** A user is needed even where no key is. */
+      /** Whether an authenticated user is required even if no key is accessed. */
       readonly wantsUser?: boolean;
     };
 
-/** One permission that a request needs. Root passes keys of leases at any auth revision. */
+/**
+ * One permission that a request requires. Root may access the keys of a lease at any auth revision.
+ */
 export interface Access extends Span {
   readonly to: "read" | "write";
   readonly ofLease?: boolean;
 }
 
-/** Null: let in. Otherwise the text of the refusal. */
+/** Returns the expected error message, or null if the request is authorized. */
 export function expectedRefusal(
   users: ReadonlyMap<string, KnownUser>,
   identity: Identity,
@@ -94,7 +96,7 @@ export function expectedRefusal(
   }
 }
 
-/** Every piece of the range lies in some permission. */
+/** Returns whether every part of the range is covered by some permission. */
 function covers(permissions: readonly Permission[], access: Access): boolean {
   const bounds = [access.begin, access.end];
   for (const { begin, end } of permissions) bounds.push(begin, end);

@@ -1,6 +1,6 @@
 /**
- * What the gateway's tests run against: a member's HTTP edges with handlers and a probe of the
- * test's own, behind a listener on a port that the system chose. Only tests import this.
+ * Test harness for the gateway: a member's HTTP servers with test-supplied handlers and a fake
+ * probe, listening on ephemeral ports. Imported only by tests.
  */
 
 import net from "node:net";
@@ -14,7 +14,7 @@ import { RouteTable } from "../http/route-table.ts";
 import { createHttpEdges, type HttpServers } from "../http-servers.ts";
 import { createServerMetrics, type ServerMetrics } from "../metrics/families.ts";
 
-/** Timers that the test lets run out. */
+/** Timers that the test fires manually. */
 export class ManualTimers implements Timers {
   readonly #waiting = new Map<() => void, number>();
 
@@ -29,12 +29,12 @@ export class ManualTimers implements Timers {
     return { cancel: () => clearImmediate(handle) };
   }
 
-  /** Delays of the timers that wait, in the order they were set. */
+  /** Delays of the pending timers, in creation order. */
   get delaysMs(): readonly number[] {
     return [...this.#waiting.values()];
   }
 
-  /** Runs out every waiting timer of this delay. */
+  /** Fires every pending timer whose delay is `delayMs`. */
   fire(delayMs: number): void {
     for (const [entry, waiting] of [...this.#waiting]) {
       if (waiting !== delayMs) continue;
@@ -44,7 +44,7 @@ export class ManualTimers implements Timers {
   }
 }
 
-/** A member in whatever state the test gives it. */
+/** A member probe whose state is set by the test. */
 export class FakeProbe implements MemberProbe {
   readonly serverVersion = "3.7.1";
   cluster: string | null = "3.7.0";
@@ -53,7 +53,7 @@ export class FakeProbe implements MemberProbe {
   leader = true;
   learner = false;
   auth = false;
-  /** Text of the error that reads of a consistency fail with. */
+  /** The error message with which reads fail, per consistency level. */
   readFailures: { serializable?: string; linearizable?: string } = {};
   readonly reads: string[] = [];
 
@@ -97,7 +97,7 @@ export class FakeProbe implements MemberProbe {
 
 export interface HarnessResponse {
   readonly status: number;
-  /** As the server spelled and ordered them. */
+  /** Response headers in their original case and order. */
   readonly headers: readonly (readonly [string, string])[];
   readonly body: string;
 }
@@ -178,7 +178,7 @@ export class Harness {
   async stop(): Promise<void> {
     const { client, metrics, peer } = this.edges;
     const cut = (delayMs: number, callback: () => void): { cancel(): void } => {
-      // Only the grace of 0 ms is over; what else waits would begin to wait again.
+      // Fire only the 0 ms grace timer. Other timers would reschedule themselves.
       if (delayMs === 0) callback();
       return { cancel(): void {} };
     };
@@ -187,7 +187,7 @@ export class Harness {
     await Promise.all(ended);
   }
 
-  /** One request on a connection of its own, closed by the server after the answer. */
+  /** Sends one request on a new connection, which the server closes after the response. */
   request(
     port: number,
     method: string,
@@ -223,7 +223,7 @@ export class Harness {
     });
   }
 
-  /** A connection that stays open: what was sent so far, and a way to wait for more. */
+  /** Opens a persistent connection that records received data and can wait for more. */
   open(bytes: string): OpenConnection {
     return new OpenConnection(this.ports.client, bytes);
   }
@@ -248,7 +248,7 @@ export class OpenConnection {
     this.socket.write(bytes);
   }
 
-  /** Resolves when all that was received matches. */
+  /** Resolves when the data received so far matches `pattern`. */
   until(pattern: RegExp): Promise<void> {
     if (pattern.test(this.text)) return Promise.resolve();
     return new Promise((resolve) => this.#waiting.push({ pattern, resolve }));

@@ -10,7 +10,7 @@ import { testConfig } from "./test-server.ts";
 
 export class FakeHeap implements Heap {
   readonly limitBytes: number;
-  /** Shares of the limit. A collection removes the garbage. */
+  /** Live and garbage memory as fractions of the limit. `collect()` resets the garbage to zero. */
   live = 0;
   garbage = 0;
   collections = 0;

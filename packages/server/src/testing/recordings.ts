@@ -1,10 +1,13 @@
-/** Where tests find the recorded outputs of etcd 3.7.1. Only tests import this. */
+/** Locates the recorded outputs of etcd 3.7.1. Imported only by tests. */
 
 import { existsSync } from "node:fs";
 import path from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The path of a recording, in `shared/golden` beside the repository; null where it is missing. */
+/**
+ * Returns the path of a recording in `shared/golden` next to the repository, or null if it is
+ * missing.
+ */
 export function goldenFile(name: string): string | null {
   let directory = path.dirname(fileURLToPath(import.meta.url));
   while (path.dirname(directory) !== directory) {

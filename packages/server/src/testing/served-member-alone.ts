@@ -1,6 +1,6 @@
 /**
- * A member without log, disk and sockets, for tests of the services: what is proposed is applied at
- * once, in memory, and calls are plain objects that keep what they were answered.
+ * A member without a log, disk or sockets, for service tests. Proposals are applied synchronously
+ * in memory, and calls are plain objects that record their responses.
  */
 
 import { crc32c, utf8ToBytes } from "@kvorum/base";
@@ -31,7 +31,7 @@ import { RequestTiming } from "../services/request-timing.ts";
 import { ResponseHeaders } from "../services/response-header.ts";
 import type { ServedMember } from "../services/served-member.ts";
 
-/** Instead of bcrypt: the password itself, marked as hashed. */
+/** A fake for bcrypt that returns the plaintext password wrapped in `hash(...)`. */
 export const plainPasswords: PasswordAlgorithm = {
   hash: async (password) => `hash(${password})`,
   verify: async (password, hash) => hash === `hash(${password})`,
@@ -59,7 +59,7 @@ export class ServedMemberAlone implements ServedMember {
   readonly isReconfigurationStrict = false;
   readonly quotaBackendBytes = 2 ** 31;
   readonly heap: ServedMember["heap"] = { admits: () => true, limitBytes: 2 ** 32 };
-  /** Messages with their errors. */
+  /** Logged error messages, each followed by its error. */
   readonly loggedErrors: string[] = [];
   readonly reads: ServedMember["reads"] = {
     serve: (request, caller) =>
@@ -75,9 +75,12 @@ export class ServedMemberAlone implements ServedMember {
       this.loggedErrors.push(`${message}: ${String(fields?.["error"])}`);
     },
   };
-  /** Runs once, between the proposal and its entry. */
+  /** A hook that runs once, after the next proposal and before its entry is applied. */
   beforeApply: (() => void) | null = null;
-  /** Requests that were carried out without an error, defragmentations and the like included. */
+  /**
+   * The number of requests that executed without an error, including defragmentation and similar
+   * operations.
+   */
   effects = 0;
   readonly #ids = new RequestIds(1n, 0);
 
@@ -241,8 +244,8 @@ export class ServedMemberAlone implements ServedMember {
   }
 
   /**
-   * Calls a method and waits until it is answered, for a stream: until the first answer. Gives
-   * null for a call that nothing answers.
+   * Calls a method and waits for its response, or for the first message of a stream. The status of
+   * the result is null if the call gets no response.
    */
   async call(path: string, request: Uint8Array, caller: CallerSide = {}): Promise<CallRecord> {
     const route = this.routes.find(path);
@@ -255,23 +258,23 @@ export class ServedMemberAlone implements ServedMember {
       (route.bidiStreamHandler as BidiStreamHandler)(call);
       call.deliver(request);
     }
-    // Passwords, followers and locks answer later, after some turns of the microtask queue.
+    // Password checks, followers and locks respond asynchronously, after several microtasks.
     for (let turn = 0; call.isSilent && turn < 200; turn++) await Promise.resolve();
     return call;
   }
 }
 
-/** What a client brings with its call. */
+/** The metadata and TLS identity that a client sends with a call. */
 export interface CallerSide {
   readonly metadata?: Readonly<Record<string, string>>;
   readonly tlsCommonName?: string;
 }
 
 export interface CallRecord {
-  /** gRPC status of the end; null while it has not ended. */
+  /** The final gRPC status, or null while the call is open. */
   readonly status: number | null;
   readonly errorText: string;
-  /** Messages of the answer. */
+  /** The response messages. */
   readonly messages: readonly Uint8Array[];
 }
 
@@ -324,7 +327,7 @@ export class RecordedCall implements UnaryCall, StreamCall, CallContext, CallRec
     this.#onCancel = callback;
   }
 
-  /** The client has gone. */
+  /** Simulates cancellation by the client. */
   cancel(): void {
     this.#onCancel("canceled");
   }

@@ -1,4 +1,6 @@
-/** A server for tests: free ports, a silent log, everything else as etcd has it. */
+/**
+ * Server configuration for tests: ephemeral ports, no log output, and otherwise etcd's defaults.
+ */
 
 import { Logger } from "@kvorum/telemetry";
 import { decideStart } from "../command/start-command.ts";
@@ -11,7 +13,9 @@ export function testLogger(): Logger {
   return Logger.create({ level: "fatal", format: "json", sinks: [sink], clock });
 }
 
-/** The defaults, with a data directory and listeners on ports that the system chooses. */
+/**
+ * Returns the default configuration with the given data directory and listeners on ephemeral ports.
+ */
 export function testConfig(options: { dataDir: string; flags?: readonly string[] }): ServerConfig {
   const decision = decideStart({
     argv: [

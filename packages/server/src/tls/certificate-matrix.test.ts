@@ -1,4 +1,7 @@
-/** The listeners and the peer dialer give each case of the certificate matrix Go's verdict. */
+/**
+ * Checks that the listeners and the peer dialer accept and reject the same certificate matrix cases
+ * as Go.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -19,7 +22,7 @@ import { anyProtocol, noFiles, openSite, recordingLogger, tlsTime } from "./test
 
 const cases = buildMatrix();
 
-/** An unusable file counts as a rejection, and its error must name the file. */
+/** Treats an unusable file as a rejection, and asserts that the error names the file. */
 function rejected(error: unknown): false {
   if (!(error instanceof TlsInputError)) throw error;
   assert.match(error.message, /\/(ca|cert|key)\.pem/);
@@ -62,7 +65,7 @@ test("the peer dialer agrees with Go", (t) =>
       }).catch(rejected),
   ));
 
-test("a peer chain that only Go can build stops the startup and names the file", async (t) => {
+test("startup fails and names the file if only Go can build the peer certificate chain", async (t) => {
   const limited = cases.filter((one) => one.acceptedByKvorum?.length === 0);
   assert.equal(limited.length, 2);
   for (const { files } of limited) {

@@ -50,11 +50,11 @@ const noRules: IdentityRules = {
   revoked: null,
 };
 
-test("fitsAddress() takes a certificate without names from anywhere", async () => {
+test("fitsAddress() accepts a certificate without SANs from any address", async () => {
   assert.equal(fitsAddress(await client({}), "10.0.0.9"), true);
 });
 
-test("fitsAddress() takes an address that the certificate names, and no other", async () => {
+test("fitsAddress() accepts only addresses listed in the certificate", async () => {
   const one = await client({ names: ["10.0.0.1", "fd00::1"] });
   assert.equal(fitsAddress(one, "10.0.0.1"), true);
   assert.equal(fitsAddress(one, "fd00::1"), true);
@@ -64,13 +64,13 @@ test("fitsAddress() takes an address that the certificate names, and no other", 
   });
 });
 
-test("checkAddressByName() takes a name that the address has", async () => {
+test("checkAddressByName() accepts a name found by reverse lookup", async () => {
   const named = await client({ names: ["a.example", "10.0.0.1"] });
   assert.equal(fitsAddress(named, "10.0.0.2"), null);
   await checkAddressByName(named, "10.0.0.2", resolver({ "10.0.0.2": ["A.example."] }), never);
 });
 
-test("checkAddressByName() lets a wildcard stand for any number of labels", async () => {
+test("checkAddressByName() matches a wildcard against any number of labels", async () => {
   const wild = await client({ names: ["*.svc.example"] });
   await checkAddressByName(wild, "10.0.0.2", resolver({ "10.0.0.2": ["a.b.svc.example"] }), never);
   await assert.rejects(
@@ -84,7 +84,7 @@ test("checkAddressByName() lets a wildcard stand for any number of labels", asyn
   );
 });
 
-test("checkAddressByName() takes a name that resolves to the address", async () => {
+test("checkAddressByName() accepts a name that resolves to the address", async () => {
   const named = await client({ names: ["a.example", "b.example"] });
   const addresses = { "b.example": ["10.0.0.7", "10.0.0.2"] };
   await checkAddressByName(named, "10.0.0.2", resolver({}, addresses), never);
@@ -95,7 +95,7 @@ test("checkAddressByName() takes a name that resolves to the address", async () 
   });
 });
 
-test("checkAddressByName() asks name servers only where the hosts file does not do", async () => {
+test("checkAddressByName() queries DNS only if the hosts file has no match", async () => {
   const named = await client({ names: ["node1.example"] });
   const wild = await client({ names: ["*.example"] });
   const listed = { "127.0.1.1": ["node1.example", "node1"], "10.0.0.2": ["alias"] };
@@ -112,7 +112,7 @@ test("checkAddressByName() asks name servers only where the hosts file does not 
   });
 });
 
-test("checkAllowedNames() compares the common name whole", async () => {
+test("checkAllowedNames() requires an exact common name match", async () => {
   const member = await client({ commonName: "member" });
   const allow = (...allowedCommonNames: string[]): void =>
     checkAllowedNames(member, { ...noRules, allowedCommonNames });
@@ -121,7 +121,7 @@ test("checkAllowedNames() compares the common name whole", async () => {
   checkAllowedNames(member, noRules);
 });
 
-test("checkAllowedNames() compares host names with the alternative names only", async () => {
+test("checkAllowedNames() matches host names against SANs only", async () => {
   const member = await client({ commonName: "cn.example", names: ["*.a.example", "10.0.0.1"] });
   const allow = (...allowedHostnames: string[]): void =>
     checkAllowedNames(member, { ...noRules, allowedHostnames });
@@ -132,7 +132,7 @@ test("checkAllowedNames() compares host names with the alternative names only", 
   }
 });
 
-test("plainAddress() shows IPv4 in IPv6 as IPv4 and drops the zone", () => {
+test("plainAddress() unmaps IPv4-mapped addresses and drops the zone", () => {
   assert.equal(plainAddress("::ffff:10.0.0.1"), "10.0.0.1");
   assert.equal(plainAddress("fe80::1%eth0"), "fe80::1");
   assert.equal(plainAddress("10.0.0.1"), "10.0.0.1");

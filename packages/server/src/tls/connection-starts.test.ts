@@ -8,7 +8,10 @@ function fixture() {
   const loop = new ManualLoop();
   const starts = new ConnectionStarts(loop, MIN_HANDSHAKE_COST_MS);
   const started: number[] = [];
-  /** Ends the current iteration and returns the number of starts in the next one. */
+  /**
+   * Finishes the current event-loop iteration and returns how many connections start in the next
+   * one.
+   */
   const startsInNextIteration = (): number => {
     const before = started.length;
     loop.iterate();
@@ -43,7 +46,7 @@ test("ConnectionStarts starts fewer connections per iteration when they are slow
   assert.deepEqual([startsInNextIteration(), startsInNextIteration()], [2, 2]);
 });
 
-test("ConnectionStarts charges the work that follows a start in a later tick", async () => {
+test("ConnectionStarts includes work deferred to a later tick in the cost of starting a connection", async () => {
   const { loop, starts, started, startsInNextIteration } = fixture();
   let tickMs = 0;
   for (let i = 0; i < 40; i++) {

@@ -60,7 +60,7 @@ function files(t: TestContext): { directory: string; pair: string[]; ca: string;
   };
 }
 
-test("createTls() gives no server sides where no URL is secure, and can still dial", async (t) => {
+test("createTls() creates no listener TLS if no URL is secure, but can still dial", async (t) => {
   const { tls, lines } = await make(temporaryDirectory(t));
   assert.equal(tls.client, null);
   assert.equal(tls.peer, null);
@@ -68,7 +68,7 @@ test("createTls() gives no server sides where no URL is secure, and can still di
   assert.equal(tls.dialPeer().isServerVerified, undefined);
 });
 
-test("createTls() looks names of clients up in the hosts file too", async (t) => {
+test("createTls() also looks up client names in the hosts file", async (t) => {
   const entry = /^(\d+\.\d+\.\d+\.\d+)[ \t]+([^\s#]+)/m.exec(readFileSync("/etc/hosts", "utf8"));
   if (entry === null) return t.skip("the hosts file is empty");
   const [, address, name] = entry;
@@ -77,12 +77,12 @@ test("createTls() looks names of clients up in the hosts file too", async (t) =>
   assert.ok(resolver.listed(address!).includes(name!));
 });
 
-test("createTls() leaves alone what plain URLs do not use", async (t) => {
+test("createTls() ignores TLS files if all URLs are plaintext", async (t) => {
   const { tls } = await make(temporaryDirectory(t), "--cert-file=x", "--trusted-ca-file=y");
   assert.equal(tls.client, null);
 });
 
-test("createTls() describes the files as etcd does", async (t) => {
+test("createTls() logs the TLS files in etcd's format", async (t) => {
   const { directory, pair, peer, ca } = files(t);
   const { tls, lines } = await make(
     join(directory, "data"),
@@ -99,7 +99,7 @@ test("createTls() describes the files as etcd does", async (t) => {
   );
 });
 
-test("createTls() makes certificates of its own once, as etcd makes them", async (t) => {
+test("createTls() generates self-signed certificates once, as etcd does", async (t) => {
   const dataDir = join(temporaryDirectory(t), "data");
   const flags = [...secure, ...advertised, "--auto-tls", "--peer-auto-tls"];
   const first = await make(dataDir, ...flags, "--self-signed-cert-validity=2");
@@ -129,13 +129,13 @@ test("createTls() makes certificates of its own once, as etcd makes them", async
   const second = await make(dataDir, ...flags);
   assert.deepEqual(second.messages, ["starting with peer TLS", "starting with client TLS"]);
   assert.equal(String(second.tls.peer!.context().cert), pem);
-  // As a power failure leaves it.
+  // A power failure can leave an empty file.
   writeFileSync(join(fixtures, "peer", "key.pem"), "");
   const third = await make(dataDir, ...flags);
   assert.notEqual(String(third.tls.peer!.context().cert), pem);
 });
 
-test("createTls() prefers given certificates to its own, with a warning", async (t) => {
+test("createTls() prefers configured certificates to auto-TLS and logs a warning", async (t) => {
   const { directory, pair } = files(t);
   const dataDir = join(directory, "data");
   const { messages } = await make(dataDir, ...secure.slice(0, 1), ...pair, "--auto-tls");
@@ -146,7 +146,7 @@ test("createTls() prefers given certificates to its own, with a warning", async 
   assert.equal(existsSync(join(dataDir, "fixtures")), false);
 });
 
-test("createTls() refuses files that do not fit, in etcd's words", async (t) => {
+test("createTls() rejects invalid files with etcd's error messages", async (t) => {
   const { directory, pair, peer, ca } = files(t);
   const other = await authority.issue({ commonName: "other" });
   const { keyFile } = writePair(directory, "other", other);
@@ -225,7 +225,7 @@ test("createTls() refuses files that do not fit, in etcd's words", async (t) => 
 
 // Outgoing connections -------------------------------------------------------------------------
 
-/** One connection with the options of a dialler: `ok`, or the code of what went wrong. */
+/** Makes one connection with the given dialer settings. Returns `ok` or the error code. */
 function dial(port: number, settings: TlsSettings, serverName = ""): Promise<string> {
   return new Promise((resolve) => {
     const socket = connectTls({ host: "127.0.0.1", port }, { ...settings, serverName }, () => {
@@ -242,7 +242,7 @@ function dial(port: number, settings: TlsSettings, serverName = ""): Promise<str
   });
 }
 
-test("dialPeer() shows the certificate and verifies the peer's, each time as files are", async (t) => {
+test("dialPeer() presents its certificate and verifies the peer's, using the current files each time", async (t) => {
   const { directory, peer, ca } = files(t);
   const site = await openSite(t, {
     files: {
@@ -266,7 +266,7 @@ test("dialPeer() shows the certificate and verifies the peer's, each time as fil
   assert.throws(() => tls.dialPeer(), { name: "TlsInputError" });
 });
 
-test("dialPeer() shows the separate client pair", async (t) => {
+test("dialPeer() presents the separate client certificate", async (t) => {
   const { directory, peer, ca } = files(t);
   const site = await openSite(t, {
     files: {
@@ -285,7 +285,7 @@ test("dialPeer() shows the separate client pair", async (t) => {
   assert.deepEqual(site.served, ["outgoing"]);
 });
 
-test("dialPeer() wants the SRV domain in certificates of public authorities", async (t) => {
+test("dialPeer() requires the SRV domain in certificates issued by public CAs", async (t) => {
   const { directory, ca } = files(t);
   const { SSL_CERT_FILE: before } = process.env;
   t.after(() => {
@@ -316,7 +316,7 @@ test("dialPeer() wants the SRV domain in certificates of public authorities", as
   assert.deepEqual(await outcomes(first, `--peer-trusted-ca-file=${ca}`), [wrong, "ok"]);
 });
 
-test("dialPeer() does not verify anybody with auto-TLS", async (t) => {
+test("dialPeer() skips server verification with auto-TLS", async (t) => {
   const { directory } = files(t);
   const pair: Partial<TlsFiles> = {
     certFile: join(directory, "member.pem"),

@@ -3,19 +3,19 @@ import { test } from "node:test";
 import { chooseCipherSuites, isCipherSuite } from "../config/cipher-suites.ts";
 import { handshakeErrorText } from "./rejection.ts";
 
-test("chooseCipherSuites() offers Go's defaults when nothing is asked for", () => {
+test("chooseCipherSuites() offers Go's defaults if no suites are configured", () => {
   const { ciphers, missing, isTls13Only } = chooseCipherSuites([]);
   const names = ciphers.split(":");
   assert.equal(names[0], "TLS_AES_128_GCM_SHA256");
   assert.ok(names.includes("ECDHE-RSA-AES256-GCM-SHA384"));
   assert.ok(names.includes("ECDHE-ECDSA-AES256-SHA"));
-  // Without forward secrecy.
+  // This suite lacks forward secrecy.
   assert.ok(!names.includes("AES128-SHA"));
   assert.deepEqual(missing, []);
   assert.equal(isTls13Only, false);
 });
 
-test("chooseCipherSuites() maps Go's names and keeps the suites of TLS 1.3", () => {
+test("chooseCipherSuites() maps Go's names and keeps the TLS 1.3 suites", () => {
   const { ciphers } = chooseCipherSuites([
     "TLS_RSA_WITH_AES_128_CBC_SHA",
     "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305",
@@ -27,7 +27,7 @@ test("chooseCipherSuites() maps Go's names and keeps the suites of TLS 1.3", () 
   );
 });
 
-test("chooseCipherSuites() names suites that the build has no more", () => {
+test("chooseCipherSuites() reports suites that the build no longer supports", () => {
   const available = ["aes128-sha"];
   const both = ["TLS_RSA_WITH_RC4_128_SHA", "TLS_RSA_WITH_AES_128_CBC_SHA"];
   assert.deepEqual(chooseCipherSuites(both, available).missing, ["TLS_RSA_WITH_RC4_128_SHA"]);
@@ -35,14 +35,14 @@ test("chooseCipherSuites() names suites that the build has no more", () => {
   assert.equal(chooseCipherSuites(["TLS_RSA_WITH_RC4_128_SHA"], available).isTls13Only, true);
 });
 
-test("isCipherSuite() knows Go's names only", () => {
+test("isCipherSuite() accepts only Go's names", () => {
   assert.ok(isCipherSuite("TLS_AES_128_GCM_SHA256"));
   assert.ok(isCipherSuite("TLS_RSA_WITH_RC4_128_SHA"));
   assert.ok(!isCipherSuite("ECDHE-RSA-AES128-GCM-SHA256"));
   assert.ok(!isCipherSuite("toString"));
 });
 
-test("handshakeErrorText() words failures as Go does", () => {
+test("handshakeErrorText() returns Go's error messages", () => {
   const withCode = (code: string): Error => Object.assign(new Error("x"), { code });
   assert.equal(
     handshakeErrorText(withCode("ERR_SSL_HTTP_REQUEST")),

@@ -1,4 +1,7 @@
-/** Revocation lists: as an authority signs them, as openssl does, long ones, random and damaged ones. */
+/**
+ * Tests CRL parsing with lists signed by a CA or by openssl, and with long, random and corrupt
+ * lists.
+ */
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -13,7 +16,7 @@ import { revokedSerials } from "./revoked-serials.ts";
 import { Authority } from "./testing/authority.ts";
 import { temporaryDirectory } from "./testing/tls-fixture.ts";
 
-test("RevocationList reads both formats, again when the file changes", async (t) => {
+test("RevocationList reads DER and PEM, and reloads when the file changes", async (t) => {
   const path = join(temporaryDirectory(t), "crl");
   const authority = await Authority.create();
   const [good, bad] = [
@@ -51,7 +54,7 @@ test("revokedSerials() reads a long list in many slices", () => {
   }
 });
 
-test("revokedSerials() gives what was written, and says of damaged bytes that they are", () => {
+test("revokedSerials() round-trips serial numbers and reports corrupt input", () => {
   const seed = 20_261;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 500; round++) {
@@ -94,7 +97,7 @@ function run(file: Buffer): { result: readonly bigint[]; slices: number } {
   }
 }
 
-// DER, as RFC 5280 has it ---------------------------------------------------------------------
+// DER encoding per RFC 5280 -------------------------------------------------------------------
 
 const time = encodeDer(0x17, Buffer.from("260101000000Z"));
 const algorithm = encodeDer(0x30, encodeDer(0x06, Buffer.from([0x2a, 0x86, 0x48])));
@@ -130,7 +133,10 @@ function pem(der: Buffer, width = 64): Buffer {
   return Buffer.from(`a comment\n-----BEGIN X509 CRL-----\n${lines}\n-----END X509 CRL-----\n`);
 }
 
-/** One to twenty bytes; DER puts a zero before a high first bit. */
+/**
+ * Returns a positive serial number of 1 to 20 bytes. DER prepends a zero byte if the high bit is
+ * set.
+ */
 function positive(random: SeededRandom): string {
   const text = Buffer.from(random.bytes(1 + random.below(20)))
     .toString("hex")

@@ -20,7 +20,7 @@ const names = ["127.0.0.1"];
 const HOUR_MS = 3_600_000;
 
 let authority: Authority;
-/** It has the same name and other keys. */
+/** A CA with the same subject but a different key. */
 let stranger: Authority;
 let server: Issued;
 
@@ -48,7 +48,7 @@ test("a client is accepted and identified by its common name", async (t) => {
   assert.deepEqual(clients, [NAME]);
 });
 
-test("a client is rejected if another CA of that name signed it, or if it is invalid", async (t) => {
+test("a client is rejected if its certificate is invalid or signed by another CA with the same subject", async (t) => {
   const { port, served: clients, lines } = await site(t);
   const past = {
     notBefore: new Date(Date.now() - 2 * HOUR_MS),
@@ -78,7 +78,7 @@ test("the first connection succeeds even if the member has an ordinary certifica
   assert.match((await visit(port, client)).response, served);
 });
 
-/** "ok", or the code of what ended the connection. */
+/** Returns "ok", or the error code if the connection fails. */
 function dial(port: number, options: TlsSettings): Promise<string> {
   return new Promise((resolve) => {
     const socket = connectTls({ host: "127.0.0.1", port }, options, () => end("ok"));

@@ -62,7 +62,7 @@ test("a listener serves HTTP/1.1, HTTP/2 and clients without ALPN on one secure 
   const prior = await visit(site.port, {
     request: Buffer.concat([
       Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"),
-      // An empty SETTINGS frame, and a bad one, after which the server closes.
+      // An empty SETTINGS frame, then an invalid one that makes the server close the connection.
       Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]),
       Buffer.from([0, 0, 1, 4, 0, 0, 0, 0, 0, 0]),
     ]),
@@ -71,7 +71,7 @@ test("a listener serves HTTP/1.1, HTTP/2 and clients without ALPN on one secure 
   assert.equal(prior.response.charCodeAt(3), 4);
 });
 
-test("a listener with both kinds of URLs serves plain and secure connections", async (t) => {
+test("a listener with both http and https URLs serves plaintext and TLS connections", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair, servesPlain: true });
   assert.match((await visit(site.port)).response, ok);
   const plain = connectPlain(site.port, "127.0.0.1");
@@ -81,7 +81,7 @@ test("a listener with both kinds of URLs serves plain and secure connections", a
   assert.match(text, /\r\n\r\nplain$/);
 });
 
-test("a plain request on a secure port is dropped without an answer and logged", async (t) => {
+test("a plaintext request on a TLS port is logged and dropped without a response", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   const plain = connectPlain(site.port, "127.0.0.1");
   plain.write("GET /health HTTP/1.1\r\nHost: x\r\n\r\n");
@@ -98,7 +98,7 @@ test("a plain request on a secure port is dropped without an answer and logged",
   assert.match(String(site.lines[0]!["remote-addr"]), /^127\.0\.0\.1:\d+$/);
 });
 
-test("a client certificate is asked for exactly where there is an authority", async (t) => {
+test("a client certificate is requested if and only if a trusted CA is configured", async (t) => {
   const { pair, caFile } = prepare(t);
   const open = await openSite(t, { files: pair });
   assert.match((await visit(open.port, { cert: client.cert, key: client.key })).response, ok);
@@ -117,7 +117,7 @@ test("a client certificate is asked for exactly where there is an authority", as
   assert.equal(site.side.handshakes.size, 0);
 });
 
-test("an authority that is added to the file is trusted by the next connection", async (t) => {
+test("a CA added to the file is trusted from the next connection", async (t) => {
   const { pair, caFile } = prepare(t);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile } });
   const other = await Authority.create("other");
@@ -129,7 +129,7 @@ test("an authority that is added to the file is trusted by the next connection",
   assert.deepEqual(site.served, ["new", "client"]);
 });
 
-test("client certificates that nobody vouches for, or of no use, are refused", async (t) => {
+test("untrusted or unusable client certificates are rejected", async (t) => {
   const { pair, caFile } = prepare(t);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile } });
   const other = await Authority.create("other");
@@ -159,7 +159,7 @@ test("client certificates that nobody vouches for, or of no use, are refused", a
   assert.deepEqual(site.served, []);
 });
 
-test("a certificate for another address is refused, with its names in the log", async (t) => {
+test("a certificate for another address is rejected, and its SANs are logged", async (t) => {
   const { pair, caFile } = prepare(t);
   const away = await authority.issue({ commonName: "away", names: ["10.0.0.1"] });
   const named = await authority.issue({ commonName: "named", names: ["*.members.example"] });
@@ -180,7 +180,7 @@ test("a certificate for another address is refused, with its names in the log", 
   assert.match((await visit(lax.port, away)).response, ok);
 });
 
-test("names that never resolve end the connection after the limit", async (t) => {
+test("the connection is closed if name resolution times out", async (t) => {
   const { pair, caFile } = prepare(t);
   const named = await authority.issue({ commonName: "named", names: ["a.example"] });
   const requested: string[] = [];
@@ -200,7 +200,7 @@ test("names that never resolve end the connection after the limit", async (t) =>
   assert.deepEqual(site.served, []);
 });
 
-test("only allowed names, and no revoked certificates, are served", async (t) => {
+test("only unrevoked certificates with allowed names are accepted", async (t) => {
   const { directory, pair, caFile } = prepare(t);
   const crlFile = join(directory, "crl.der");
   const revoked = await authority.issue({ commonName: "client" });
@@ -215,7 +215,7 @@ test("only allowed names, and no revoked certificates, are served", async (t) =>
   assert.deepEqual(site.served, ["client"]);
   assert.equal(site.lines[0]!.error, "client certificate authentication failed");
   assert.match(site.lines[1]!.error!, /^transport: certificate serial \w+ revoked$/);
-  // Nobody is let in on the word of a list that is not there.
+  // If the CRL file is missing, all clients are rejected.
   renameSync(crlFile, `${crlFile}.old`);
   assert.doesNotMatch((await visit(site.port, client)).response, ok);
   assert.match(site.lines[2]!.error!, /^open .*: no such file or directory$/);
@@ -230,7 +230,7 @@ test("a replaced certificate is used by the next handshake", async (t) => {
   const second = await visit(site.port);
   assert.match(second.response, ok);
   assert.notEqual(second.certificateSerial, first.certificateSerial);
-  // Half of a replacement: no handshake, and no harm.
+  // While only the key has been replaced, handshakes fail but the listener keeps running.
   const third = await authority.issue({ commonName: "third" });
   writeFileSync(pair.keyFile, third.key);
   assert.doesNotMatch((await visit(site.port)).response, ok);
@@ -272,14 +272,14 @@ test("sessions are never resumed", async (t) => {
   }
 });
 
-test("versions below the minimum are refused", async (t) => {
+test("TLS versions below the minimum are rejected", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair, protocol: { minVersion: "TLSv1.3" } });
   const { response } = await visit(site.port, { maxVersion: "TLSv1.2" });
   assert.match(response, /PROTOCOL_VERSION/);
   assert.match((await visit(site.port)).response, ok);
 });
 
-test("a handshake that is not finished in time is closed, however it drips", async (t) => {
+test("a slow handshake times out even if bytes keep arriving", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   const slow = connectPlain(site.port, "127.0.0.1");
   slow.write(clientHello);
@@ -296,7 +296,7 @@ test("a handshake that is not finished in time is closed, however it drips", asy
   assert.equal(site.side.handshakes.size, 0);
 });
 
-test("a port that is only looked at leaves no warning", async (t) => {
+test("a port probe logs no warning", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   for (const bytes of [Buffer.alloc(0), clientHello]) {
     const socket = connectPlain(site.port, "127.0.0.1");
@@ -309,7 +309,7 @@ test("a port that is only looked at leaves no warning", async (t) => {
   assert.deepEqual(site.lines, []);
 });
 
-test("slow handshakes of one address make room for new ones", async (t) => {
+test("slow handshakes from one address are evicted in favor of new ones", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   const slow: Socket[] = [];
   for (let i = 0; i < MAX_HANDSHAKES_PER_ADDRESS; i++) {
@@ -322,7 +322,7 @@ test("slow handshakes of one address make room for new ones", async (t) => {
     for (const socket of slow) socket.destroy();
   });
   await until(() => site.side.handshakes.size === slow.length);
-  // A burst is no attack.
+  // Within the grace period, a burst of handshakes evicts nothing.
   assert.match((await visit(site.port)).response, ok);
   assert.equal(site.lines.length, 0);
   site.time.advance(HANDSHAKE_GRACE_MS);
@@ -332,7 +332,7 @@ test("slow handshakes of one address make room for new ones", async (t) => {
   assert.equal(site.side.handshakes.size, slow.length - 1);
 });
 
-test("no bytes in place of a handshake do harm", async (t) => {
+test("the listener survives random bytes instead of a handshake", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   const seed = 7;
   const random = new SeededRandom(seed);
@@ -352,7 +352,7 @@ test("no bytes in place of a handshake do harm", async (t) => {
   assert.match((await visit(site.port)).response, ok, `seed ${seed}`);
 });
 
-test("close() cuts handshakes that are under way", async (t) => {
+test("close() aborts handshakes in progress", async (t) => {
   const site = await openSite(t, { files: prepare(t).pair });
   const slow = connectPlain(site.port, "127.0.0.1");
   slow.on("error", () => {});
@@ -363,10 +363,10 @@ test("close() cuts handshakes that are under way", async (t) => {
   assert.equal(site.side.handshakes.size, 0);
 });
 
-test("a peer that does not trust this member's certificate leaves a line in the log", async (t) => {
+test("a peer that does not trust this member's certificate is logged", async (t) => {
   const { pair, caFile } = prepare(t);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile }, name: "peer" });
-  // Content, and of no interest.
+  // A peer that accepts the certificate is not logged.
   assert.match((await visit(site.port, { cert: client.cert, key: client.key })).response, ok);
   const other = await Authority.create("other");
   const ports: unknown[] = [];
@@ -395,7 +395,7 @@ test("a peer that does not trust this member's certificate leaves a line in the 
   }
 });
 
-test("a peer that leaves before it has seen this member's certificate leaves no line", async (t) => {
+test("a peer that disconnects before receiving this member's certificate is not logged", async (t) => {
   const { pair, caFile } = prepare(t);
   const site = await openSite(t, { files: { ...pair, trustedCaFile: caFile }, name: "peer" });
   const socket = connectPlain(site.port, "127.0.0.1");

@@ -27,7 +27,7 @@ function isAdmitted(request: {
 }
 
 for (const hasV2Auth of [false, true]) {
-  test(`a certificate admits its user, but not a proxy's clients (v2 auth: ${hasV2Auth})`, () => {
+  test(`a certificate authenticates its user, but not a proxy's clients (v2 auth: ${hasV2Auth})`, () => {
     const admin = { commonName: "admin", hasV2Auth };
     assert.equal(isAdmitted(admin), true);
     assert.equal(isAdmitted({ ...admin, commonName: "app" }), false);

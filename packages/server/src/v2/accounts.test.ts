@@ -17,7 +17,7 @@ function start() {
   return { accounts: new Accounts(keyspace), put };
 }
 
-test("Accounts finds nobody by a name that leads to another record", () => {
+test("Accounts ignores names that resolve to another record's path", () => {
   const { accounts, put } = start();
   const record = encodeUser({ user: "x", password: "hash", roles: ["root"] });
   put(userPath("ann"), record);
@@ -29,14 +29,14 @@ test("Accounts finds nobody by a name that leads to another record", () => {
   }
 });
 
-test("Access lets strangers act as root only while both kinds of accounts are off", () => {
+test("Access treats anonymous clients as root only while both v2 and v3 auth are disabled", () => {
   const { accounts, put } = start();
   const auth = { isEnabled: false, user: () => undefined };
   const access = new Access({
     accounts,
     member: { store: { auth } },
     trustsCertificates: false,
-    // Nobody sends a password.
+    // No request in this test has a password.
     passwords: {} as ConstructorParameters<typeof Access>[0]["passwords"],
   });
   const stranger = { header: () => undefined, tlsCommonName: null } as unknown as HttpExchange;
@@ -55,7 +55,7 @@ test("Access lets strangers act as root only while both kinds of accounts are of
   assert.equal(mayActAsRoot(), false);
 });
 
-test("Access takes a root of the v3 accounts for one while those of the v2 API are off", async () => {
+test("Access accepts a v3 root user as root while v2 auth is disabled", async () => {
   const { accounts, put } = start();
   const users = new Map([
     ["root", { password: utf8ToBytes("hash(a)"), roles: ["root"] }],

@@ -3,14 +3,14 @@ import { test } from "node:test";
 import { Form, FormError } from "./form.ts";
 import { MAX_FORM_PAIRS } from "./limits.ts";
 
-test("Form takes the first value of a name, unescaped to bytes", () => {
+test("Form returns the first value of a parameter, unescaped to bytes", () => {
   const form = new Form(["value=a%2Bb+c%ff&&value=2&empty&%6bey=1", "value=3&other=x%3D"]);
   assert.equal(form.get("value"), "a+b c\xff");
   assert.deepEqual([form.get("empty"), form.get("key"), form.get("other")], ["", "1", "x="]);
   assert.equal(form.get("none"), undefined);
 });
 
-test("Form refuses damaged escapes, semicolons and too many parameters", () => {
+test("Form rejects malformed escapes, semicolons and too many parameters", () => {
   for (const [text, shown] of [
     ["a=%", '"%"'],
     ["a=1%2", '"%2"'],
@@ -24,7 +24,7 @@ test("Form refuses damaged escapes, semicolons and too many parameters", () => {
   assert.throws(() => new Form(["&".repeat(MAX_FORM_PAIRS)]), new FormError("too many parameters"));
 });
 
-test("Form reads a long value in steps, as in one go", () => {
+test("Form parses a long value incrementally with the same result", () => {
   const texts = [`a=1&value=${"%41+b".repeat(100_000)}&b=%32`, "c=3"];
   const steps = Form.reading(texts);
   let count = 0;

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { JsonTypeError, recordField, recordOf, textField, textsField } from "./json-fields.ts";
 
-test("fields are found whatever the case of their names, and the last one counts", () => {
+test("field names are case-insensitive, and the last match wins", () => {
   const record = { User: "a", USER: null, user: "b", Read: ["/x"], KV: { a: 1 }, none: null };
   assert.equal(textField(record, "user"), "b");
   assert.deepEqual(textsField(record, "read"), ["/x"]);
@@ -11,7 +11,7 @@ test("fields are found whatever the case of their names, and the last one counts
   assert.deepEqual([textsField(record, "none"), recordField(record, "gone")], [null, null]);
 });
 
-test("values of other types are refused", () => {
+test("values of the wrong type are rejected", () => {
   assert.throws(() => textField({ a: 1 }, "a"), JsonTypeError);
   assert.throws(() => textsField({ a: "/*" }, "a"), JsonTypeError);
   assert.throws(() => textsField({ a: ["/a", 5] }, "a"), JsonTypeError);

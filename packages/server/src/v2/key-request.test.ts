@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Form } from "./form.ts";
 import { readKeyRequest } from "./key-request.ts";
 
-test("readKeyRequest() keeps every key below the root of the users' keys", () => {
+test("readKeyRequest() confines every key to the user key root", () => {
   for (const [key, path] of [
     ["", "/1"],
     ["/a", "/1/a"],

@@ -6,7 +6,7 @@ import type { HttpExchange } from "../http/exchange.ts";
 import { respondWithListing } from "./listing-response.ts";
 import type { V2Member } from "./v2-member.ts";
 
-/** A client that takes one piece, and more when it is told to. */
+/** A fake client that accepts one chunk and then applies backpressure until `drain` is called. */
 class SlowExchange {
   readonly method: string;
   readonly headers: [string, string][] = [];
@@ -85,7 +85,7 @@ function* twoPieces(write: (chunk: string) => void): Generator<void, void> {
   write("1}");
 }
 
-test("a long listing tells its length, and waits for its client", () => {
+test("a long listing sets Content-Length and respects backpressure", () => {
   const { exchange, job, isLong } = respond("GET", twoPieces);
   assert.equal(isLong, true);
   assert.equal(exchange.status, 0);
@@ -103,7 +103,7 @@ test("a long listing tells its length, and waits for its client", () => {
   assert.equal(exchange.isEnded, true);
 });
 
-test("a client that takes nothing of a long listing is cut, and a slow one is not", () => {
+test("a long listing disconnects a stalled client but not a slow one", () => {
   const { exchange, job, time } = respond("GET", twoPieces);
   job.step();
   exchange.takenBytes = 1;
@@ -113,14 +113,14 @@ test("a client that takes nothing of a long listing is cut, and a slow one is no
   assert.equal(exchange.isDestroyed, true);
 });
 
-test("HEAD gets the length of a long listing alone", () => {
+test("HEAD returns only the length of a long listing", () => {
   const { exchange, job } = respond("HEAD", twoPieces);
   job.step();
   assert.deepEqual(exchange.headers.at(-1), ["Content-Length", "9"]);
   assert.deepEqual(exchange.written, [""]);
 });
 
-test("a long listing ends with its client, and with an error when the member stops", () => {
+test("a long listing is canceled if the client disconnects, and fails if the member stops", () => {
   const { exchange, job } = respond("GET", twoPieces);
   exchange.gone();
   assert.equal(job.isCancelled, true);

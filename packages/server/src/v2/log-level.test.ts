@@ -4,7 +4,7 @@ import type { LogLevel } from "@kvorum/telemetry";
 import type { HttpExchange } from "../http/exchange.ts";
 import { type LogLevelOptions, respondLogLevel } from "./log-level.ts";
 
-test("/config/local/log sets the level, and says what is wrong as etcd does", () => {
+test("/config/local/log sets the level and returns etcd's error messages", () => {
   const logger: { level: LogLevel } = { level: "info" };
   const put = (body: string): string => {
     let response = "";

@@ -6,10 +6,10 @@ import type { HttpExchange } from "../http/exchange.ts";
 import { ManualTimers } from "../testing/gateway-harness.ts";
 import { MembersApi, type MembersApiOptions } from "./members-api.ts";
 
-test("MembersApi answers a change that the cluster does not carry out in time", () => {
+test("MembersApi responds when a membership change times out", () => {
   const members = new Members({ backend: new MemoryBackend() });
   members.replace({
-    // The last voter could not be removed.
+    // Two members are needed because the last voter cannot be removed.
     members: [
       { id: 5n, name: "a", peerUrls: ["http://a:1"], clientUrls: [], isLearner: false },
       { id: 6n, name: "b", peerUrls: ["http://b:1"], clientUrls: [], isLearner: false },

@@ -6,7 +6,7 @@ import type { Keyspace, KeyspaceEvent } from "@kvorum/store";
 import type { HttpExchange } from "../http/exchange.ts";
 import { type Delivery, WatchResponse } from "./watch-response.ts";
 
-test("a long event is rendered in turns, and written whole before the next one", () => {
+test("a long event is rendered incrementally and fully written before the next event", () => {
   const log: string[] = [];
   const loop = new ManualLoop();
   const queue = new WorkQueue<Delivery>(new Scheduler(loop, 0), "events", (deliver) => deliver());

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { FakeHeap, MemoryServer } from "../testing/memory-server.ts";
 
-/** The v2 store may use 1 MiB of it. */
+/** An 8 MiB heap, of which the v2 store may use 1 MiB. */
 const smallHeap = () => new FakeHeap(8 << 20);
 
 const put = (server: MemoryServer, key: string, sizeBytes: number) =>
@@ -34,7 +34,7 @@ test("v2 writes obey the quota and NOSPACE, but deletes and refreshes do not", a
   assert.equal((await server.send("DELETE", "/v2/keys/a")).status, 200);
 });
 
-test("concurrent v2 writes stop at the memory bound", async (t) => {
+test("concurrent v2 writes stop at the memory limit", async (t) => {
   const server = await new MemoryServer(t).start({ heap: smallHeap() });
   const results = await Promise.all(
     Array.from({ length: 40 }, (_, i) => put(server, `k${i}`, 50_000)),
@@ -48,12 +48,12 @@ test("concurrent v2 writes stop at the memory bound", async (t) => {
   assert.equal((await server.v3("kv/put", { key: btoa("k") })).status, 200);
 });
 
-test("the directories that a v2 write would create count against the bound", async (t) => {
+test("the directories that a v2 write would create count toward the memory limit", async (t) => {
   const server = await new MemoryServer(t).start({ heap: smallHeap() });
   assert.equal((await put(server, `${"d/".repeat(990)}k`, 1)).status, 507);
 });
 
-test("a member that starts over the bound warns, and recovers through deletes", async (t) => {
+test("a member that starts over the memory limit warns, and recovers after deletes", async (t) => {
   const server = await new MemoryServer(t).start();
   for (let i = 0; i < 5; i++) await put(server, `old/${i}`, 1_000_000);
   await server.start({ heap: smallHeap() });

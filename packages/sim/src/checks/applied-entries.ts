@@ -1,8 +1,13 @@
-/** Tells a checker of each entry that a store applies, whether in one go or in steps. */
+/**
+ * Notifies a checker of each entry that a store applies, whether synchronously or incrementally.
+ */
 
 import type { ApplyOutcome, CommittedEntry, Store } from "@kvorum/store";
 
-/** @param options.before - what the checker wants to remember of the state before the entry */
+/**
+ * @param options.before - captures the state that the checker needs from before the entry is
+ *   applied
+ */
 export function followEntries<Before>(
   store: Store,
   options: {

@@ -1,7 +1,8 @@
 /**
- * Every revision as the members applied it. A watcher on each running store sees what it applies;
- * two members, or two lives of one, that make different things of a revision violate P4 and P9.
- * Together they give the whole log for the checkers of the history, however much was compacted.
+ * Records every revision as the members applied it, using a watcher on each running store. If two
+ * members, or two incarnations of one member, produce different events for a revision, they violate
+ * P4 and P9. The combined records give the history checkers the complete log, regardless of
+ * compaction.
  */
 
 import { bytesToHex, equalBytes } from "@kvorum/base";
@@ -20,7 +21,7 @@ export class AppliedLog {
     this.#violation = violation;
   }
 
-  /** Follows a store from its present revision on. */
+  /** Watches a store, starting at its current revision. */
   follow(member: string, store: Store): void {
     const sink: WatchSink = {
       deliver: (_watcher: Watcher, batch: WatchBatch) => {
@@ -28,7 +29,7 @@ export class AppliedLog {
         return true;
       },
       compacted: () => {
-        // Fell behind by a snapshot: others applied those revisions.
+        // A snapshot made this member skip revisions, which other members applied.
         this.#watch(store, sink, store.revision + 1);
       },
     };
@@ -67,7 +68,10 @@ export class AppliedLog {
     }
   }
 
-  /** All revisions behind the last gap; there is none in a run without snapshots to everybody. */
+  /**
+   * Returns all revisions after the last gap. A gap occurs only if every member received a
+   * snapshot.
+   */
   committed(): CommittedLog | null {
     const numbers = [...this.#revisions.keys()].sort((a, b) => a - b);
     const toRevision = numbers[numbers.length - 1];

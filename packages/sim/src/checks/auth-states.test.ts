@@ -29,7 +29,7 @@ function apply(store: Store, request: Request, username = "root", authRevision?:
   store.apply({ index, term: 1, type: raftpb.EntryType.EntryNormal, data }, { nowMs: 0 });
 }
 
-/** User u may write a. */
+/** Enables auth with a user `u` that may write key `a`. */
 function setUp(store: Store): void {
   const perm = { permType: authpb.PermissionType.READWRITE, key: latin1ToBytes("a") };
   apply(store, { authUserAdd: { name: "root" } });
@@ -50,7 +50,7 @@ function followed(store: Store): { states: AuthStates; violations: string[] } {
 
 const put = (key: string): Request => ({ put: { key: latin1ToBytes(key) } });
 
-test("AuthStates agrees with a member that keeps to the rules", () => {
+test("AuthStates reports no violation for a correct member", () => {
   const store = openStore();
   const { states, violations } = followed(store);
   setUp(store);
@@ -64,7 +64,7 @@ test("AuthStates agrees with a member that keeps to the rules", () => {
   assert.deepEqual([judged, denied, outdated], [4, 1, 1]);
 });
 
-test("AuthStates sees a member that looks at no permission, at no revision, or refuses too much", () => {
+test("AuthStates detects a member that ignores permissions, ignores the auth revision, or denies too much", () => {
   const store = openStore();
   const { violations } = followed(store);
   setUp(store);
@@ -81,7 +81,7 @@ test("AuthStates sees a member that looks at no permission, at no revision, or r
   assert.deepEqual(violations, []);
 });
 
-test("AuthStates sees members that differ in users, roles or the revision", () => {
+test("AuthStates detects members that differ in users, roles or auth revision", () => {
   const [a, b] = [openStore(), openStore()];
   const { states, violations } = followed(a);
   states.follow("n2", b);

@@ -1,9 +1,10 @@
 /**
- * What auth was at each moment, as the members applied it, and whether they kept to it. Every entry
- * with a request for keys is judged where it is applied, by the naive oracle of the server's own
- * tests: an entry of an older auth revision is refused as such, one without permission for lack of
- * it, and no other. Two members, or two lives of one, that make different things of users, roles,
- * permissions or the revision violate P9.
+ * Records the auth state over time, as the members applied it, and checks that they enforce it.
+ *
+ * Every entry with a key request is checked at apply time against the naive oracle from the
+ * server's tests. An entry with an old auth revision, or without permission, must be rejected with
+ * the matching error, and auth must reject no other entry. If two members, or two incarnations of
+ * one member, differ in users, roles, permissions or auth revision, they violate P9.
  */
 
 import { bytesToHex, bytesToLatin1 } from "@kvorum/base";
@@ -14,18 +15,18 @@ import { followEntries } from "./applied-entries.ts";
 import { type KeyRequest, needOf } from "./key-requests.ts";
 
 export interface AuthState {
-  /** The entry that made it so. */
+  /** Index of the entry that produced this state. */
   readonly index: number;
-  /** When it was first applied; true time. */
+  /** The true time at which the entry was first applied. */
   readonly sinceMs: number;
   readonly isEnabled: boolean;
   readonly revision: number;
   readonly users: ReadonlyMap<string, KnownUser>;
-  /** All of it, passwords included. */
+  /** The complete state as a string, including passwords. */
   readonly text: string;
 }
 
-/** Refusals that come before permissions are looked at. */
+/** Errors that are returned before permissions are checked. */
 const earlier: ReadonlySet<string> = new Set([errorTable.NoSpace.text, errorTable.Corrupt.text]);
 const ofAuth: ReadonlySet<string> = new Set([
   errorTable.UserEmpty.text,
@@ -34,11 +35,11 @@ const ofAuth: ReadonlySet<string> = new Set([
 ]);
 
 export class AuthStates {
-  /** In the order of the log; the first one is that of an empty store. */
+  /** All states in log order, starting with that of an empty store. */
   readonly states: AuthState[] = [];
   readonly #nowMs: () => number;
   readonly #violation: (text: string) => void;
-  /** Entries up to this one were judged. */
+  /** Index of the last entry that was checked. */
   #judgedIndex = 0;
   readonly counts = { authChanges: 0, judged: 0, denied: 0, outdated: 0 };
 
@@ -47,7 +48,10 @@ export class AuthStates {
     this.#violation = options.violation;
   }
 
-  /** Compares what a store has with what is known, and looks at each entry that it applies. */
+  /**
+   * Compares the store's auth state with the recorded one, then checks each entry that the store
+   * applies.
+   */
   follow(member: string, store: Store): void {
     const { auth } = store;
     this.#take(member, store.appliedIndex, auth);
@@ -66,7 +70,7 @@ export class AuthStates {
     });
   }
 
-  /** The store is at this index: it has the last state that came up to there. */
+  /** Checks that the store has the last state recorded at or before its applied index. */
   compare(member: string, store: Store): void {
     this.#take(member, store.appliedIndex, store.auth);
   }
@@ -101,7 +105,7 @@ export class AuthStates {
     if (expected === errorTable.PermissionDenied.text) this.counts.denied++;
     if (expected === errorTable.AuthOldRevision.text) this.counts.outdated++;
     if (error === expected || (error !== null && earlier.has(error))) return;
-    // Keys of leases, which are not known here, may need more.
+    // The keys attached to a lease are unknown here and may require more permissions.
     if (expected === null && (!isWhole || error === null || !ofAuth.has(error))) return;
     this.#violation(
       `auth: ${call.method} of "${username}" as of auth revision ${authRevision} was applied on ${member} at revision ${revision} with "${error}", due was "${expected}"`,
@@ -114,7 +118,7 @@ function decoded(data: Uint8Array): etcdserverpb.InternalRaftRequest | null {
     const request = etcdserverpb.decodeInternalRaftRequest(data);
     return request.header === null ? null : request;
   } catch (error) {
-    // The older form of membership setters.
+    // Entries that set membership data in the older format do not decode.
     if (error instanceof DecodeError) return null;
     throw error;
   }

@@ -7,7 +7,9 @@ import { HistoryRecorder } from "@kvorum/testkit";
 import type { AuthState } from "./auth-states.ts";
 import { checkClientPermissions } from "./client-permissions.ts";
 
-/** From `sinceMs` on, user u may write these keys, or auth is off. */
+/**
+ * Returns a state, starting at `sinceMs`, in which user `u` may write `keys`. Null disables auth.
+ */
 function state(index: number, sinceMs: number, keys: readonly string[] | null): AuthState {
   const permissions = (keys ?? []).map((key) => ({ may: "both" as const, ...span(key) }));
   return {
@@ -45,7 +47,7 @@ function verdict(
 const NEVER = ["done, but never permitted"];
 const ALWAYS = ["denied, but permitted all along"];
 
-test("checkClientPermissions() wants a moment of the call at which it was permitted", () => {
+test("checkClientPermissions() requires a successful call to be permitted at some point while it ran", () => {
   assert.deepEqual(verdict("b", [120, 180]), NEVER);
   assert.deepEqual(verdict("c", [120, 300]), NEVER);
   assert.deepEqual(verdict("b", [120, 220]), []);
@@ -53,14 +55,14 @@ test("checkClientPermissions() wants a moment of the call at which it was permit
   assert.deepEqual(verdict("a", [120, 180]), []);
 });
 
-test("checkClientPermissions() wants a moment at which a denied call was not permitted", () => {
+test("checkClientPermissions() requires a denied call to lack permission at some point while it ran", () => {
   assert.deepEqual(verdict("a", [120, 300], { isDenied: true }), ALWAYS);
   assert.deepEqual(verdict("b", [210, 300], { isDenied: true }), ALWAYS);
   assert.deepEqual(verdict("a", [10, 50], { isDenied: true }), ALWAYS);
   assert.deepEqual(verdict("b", [190, 300], { isDenied: true }), []);
 });
 
-test("checkClientPermissions() lets a serializable read be judged by an older state", () => {
+test("checkClientPermissions() allows a serializable read to use an older auth state", () => {
   assert.deepEqual(verdict("b", [120, 180], { serializable: true }), []);
   assert.deepEqual(verdict("b", [210, 300], { serializable: true, isDenied: true }), []);
 });

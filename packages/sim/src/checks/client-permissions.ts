@@ -1,8 +1,8 @@
 /**
- * What clients got, against what their users were allowed: an operation is done only if it was
- * permitted at some moment of its call, and denied only if it was not at some moment. Reads that may
- * be stale are judged by all that ever was before their end. Roles and tokens in between are the
- * members' business; here only the two ends are looked at.
+ * Checks the results that clients received against their users' permissions. An operation may
+ * succeed only if it was permitted at some point during the call, and may be denied only if it
+ * lacked permission at some point. Reads that may be stale are checked against every state before
+ * they finished. This is an end-to-end check that ignores how members handle roles and tokens.
  */
 
 import { errorTable } from "@kvorum/proto";
@@ -14,7 +14,7 @@ import { type KeyRequest, mayBeStale, needOf } from "./key-requests.ts";
 export function checkClientPermissions(
   operations: readonly Operation[],
   states: readonly AuthState[],
-  /** Null for a client that is not judged. */
+  /** Returns the user of a client, or null to skip the client. */
   userOf: (client: number) => string | null,
 ): string[] {
   const violations: string[] = [];

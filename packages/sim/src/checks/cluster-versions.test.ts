@@ -35,7 +35,7 @@ function running(releases: readonly string[]) {
   return { violations, set, apply };
 }
 
-test("ClusterVersions sees a version above the release of a member", () => {
+test("ClusterVersions detects a cluster version above a member's release", () => {
   const { violations, set } = running(["3.7.1", "3.6.5"]);
   set("3.6.0");
   assert.deepEqual(violations, []);
@@ -43,11 +43,11 @@ test("ClusterVersions sees a version above the release of a member", () => {
   assert.deepEqual(violations, ["the cluster version became 3.7.0 while n2 runs 3.6.5"]);
 });
 
-test("ClusterVersions lets the version go down to the target of a downgrade only", () => {
+test("ClusterVersions allows the version to decrease only to a downgrade target", () => {
   const { violations, set, apply } = running(["3.7.1"]);
   set("3.7.0");
   apply({ downgradeInfoSet: { enabled: true, ver: "3.6.0" } });
-  // Canceled between the leader's decision and its entry.
+  // The downgrade is canceled between the leader's decision and the resulting entry.
   apply({ downgradeInfoSet: { enabled: false } });
   set("3.6.0");
   set("3.7.0");

@@ -1,7 +1,7 @@
 /**
- * The cluster version while releases are mixed: what may become of it is judged where each entry
- * that sets it is first applied. It is never above the release of a member that runs, and goes down
- * only to the target of an enabled downgrade. docs/spec/apply.md 7.
+ * Checks the cluster version in a mixed-release cluster when each entry that sets it is first
+ * applied. The version must never exceed the release of a running member, and may decrease only to
+ * the target of an enabled downgrade. See docs/spec/apply.md 7.
  */
 
 import type { Store } from "@kvorum/store";
@@ -11,11 +11,11 @@ import { followEntries } from "./applied-entries.ts";
 export class ClusterVersions {
   readonly #cluster: SimulatedCluster;
   readonly #violation: (text: string) => void;
-  /** Up to this index every change was judged. */
+  /** Index of the last entry that was checked. */
   #judgedIndex = 0;
   /**
-   * Of the last downgrade that was enabled. It counts until the version changes: who cancels a
-   * downgrade may come between the leader's decision and its entry.
+   * Target of the most recently enabled downgrade. It stays valid until the version changes,
+   * because a cancellation can be applied between the leader's decision and the resulting entry.
    */
   #target: string | null = null;
   changes = 0;
@@ -25,7 +25,7 @@ export class ClusterVersions {
     this.#violation = violation;
   }
 
-  /** Looks at each change that this store applies from now on. */
+  /** Checks each version change that `store` applies from now on. */
   follow({ name }: SimulatedMember, store: Store): void {
     const { members } = store;
     followEntries(store, {
@@ -42,7 +42,7 @@ export class ClusterVersions {
     });
   }
 
-  /** Nobody serves a cluster that has gone beyond his release. */
+  /** Checks that no member serves a cluster whose version is above the member's release. */
   checkServing(): void {
     for (const { name, life, member } of this.#cluster.members) {
       const version = member?.store.members.clusterVersion ?? null;
@@ -78,7 +78,7 @@ export class ClusterVersions {
   }
 }
 
-/** Of one major release. */
+/** Returns the minor version. All versions are assumed to have the same major version. */
 export function minorOf(version: string): number {
   return Number(version.split(".")[1]);
 }

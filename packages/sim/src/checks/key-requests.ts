@@ -1,4 +1,4 @@
-/** Which permissions a request for keys needs, by the table of docs/spec/api.md 8.5 and 8.6. */
+/** The permissions that a key request requires, per the table in docs/spec/api.md 8.5 and 8.6. */
 
 import { bytesToLatin1 } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
@@ -10,7 +10,10 @@ export type KeyRequest =
   | { readonly method: "DeleteRange"; readonly request: etcdserverpb.DeleteRangeRequest }
   | { readonly method: "Txn"; readonly request: etcdserverpb.TxnRequest };
 
-/** `isWhole` is false where keys on a lease are needed too, which the request does not name. */
+/**
+ * Returns the required permissions. `isWhole` is false if the request also needs access to a
+ * lease's keys, which it does not name.
+ */
 export function needOf(call: KeyRequest): { readonly need: Need; readonly isWhole: boolean } {
   const accesses: Access[] = [];
   const state = { isWhole: true };
@@ -45,7 +48,9 @@ export function needOf(call: KeyRequest): { readonly need: Need; readonly isWhol
   return { need: { kind: "keys", accesses }, isWhole: state.isWhole };
 }
 
-/** A read that any member may answer from what it has, however old. */
+/**
+ * Returns whether the request is a serializable read, which any member may serve from stale state.
+ */
 export function mayBeStale(call: KeyRequest): boolean {
   if (call.method === "Range") return call.request.serializable;
   if (call.method !== "Txn") return false;

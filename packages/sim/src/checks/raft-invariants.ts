@@ -1,11 +1,16 @@
 /**
- * What must hold across the rafts of a cluster at any moment, by the numbers of docs/spec/raft.md
- * 19, checked after each step for the members that changed: one leader per term (G1), log matching
- * (G2), agreement on what is committed (G3), leader completeness (G4), that what a member promised
- * to others is there when it comes back (G8), and that term, vote and commit never go back (L3).
+ * Cluster-wide Raft invariants, labeled as in docs/spec/raft.md 19 and checked after each step for
+ * the members that changed:
+ * - G1: at most one leader per term.
+ * - G2: log matching.
+ * - G3: agreement on committed entries.
+ * - G4: leader completeness.
+ * - G8: votes and acknowledgments survive a restart.
+ * - L3: term, vote and commit index never regress.
  *
- * The raft package checks its own clusters far more thoroughly; this one has to be cheap enough to
- * look at every step of whole members, and sees what only their disks and snapshots can break.
+ * The raft package checks its own test clusters far more thoroughly. This checker must be cheap
+ * enough to run at every step of complete members, and it catches failures that only their disks
+ * and snapshots can cause.
  */
 
 import { AssertionError } from "@kvorum/base";
@@ -20,7 +25,7 @@ interface Seen {
   isLeader: boolean;
 }
 
-/** Entries by identity: what a log holds at an index and term is the same everywhere. */
+/** Identifies an entry. The entry at a given index and term must be the same in every log. */
 interface LogRecord {
   readonly hash: number;
   readonly previousTerm: number;
@@ -28,7 +33,10 @@ interface LogRecord {
 
 interface CommitRecord {
   readonly term: number;
-  /** Term of the first member seen to know it committed: that of the leader who committed it. */
+  /**
+   * Term of the first member seen with the entry committed, which is the term of the leader that
+   * committed it.
+   */
   readonly committedIn: number;
 }
 
@@ -37,12 +45,15 @@ export class RaftInvariants {
   readonly #records = new Map<number, Map<number, LogRecord>>();
   readonly #committed = new Map<number, CommitRecord>();
   readonly #seen = new WeakMap<RawNode, Seen>();
-  /** The vote that each member told others of in each term, over all its lives. */
+  /** The vote that each member sent in each term, across all its incarnations. */
   readonly #votes = new Map<string, bigint>();
   readonly #promises = new Map<bigint, { term: number; ackedTerm: number; ackedIndex: number }>();
   elections = 0;
 
-  /** Looks at a member that may have changed. @throws AssertionError */
+  /**
+   * Checks a member whose state may have changed.
+   * @throws AssertionError
+   */
   check(node: RawNode): void {
     const { core } = node;
     const { log } = core;
@@ -67,12 +78,15 @@ export class RaftInvariants {
     seen.isLeader = isLeader;
   }
 
-  /** The highest index that anybody knew as committed. */
+  /** The highest index that any member has seen committed. */
   get committedIndex(): number {
     return this.#committed.size === 0 ? 0 : Math.max(...this.#committed.keys());
   }
 
-  /** A message leaves its member: what it promises must outlive it (G8). */
+  /**
+   * Records the vote or acknowledgment in an outgoing message, which must survive a restart of the
+   * sender (G8).
+   */
   sent(message: Message): void {
     if (message.reject) return;
     const promise = this.#promiseOf(message.from);
@@ -96,7 +110,7 @@ export class RaftInvariants {
     }
   }
 
-  /** A member has opened its disk again: what it promised is still there. */
+  /** Checks that a restarted member still has the term, vote and entries that it acknowledged. */
   reopened(node: RawNode): void {
     const { core } = node;
     const { term, ackedTerm, ackedIndex } = this.#promiseOf(core.id);
@@ -137,7 +151,7 @@ export class RaftInvariants {
     }
     this.#leaders.set(core.term, core.id);
     for (const [index, { term, committedIn }] of this.#committed) {
-      // One who comes to lead in an older term, late, need not have what a later one committed.
+      // A leader elected late in an older term need not have entries committed in a later term.
       if (committedIn >= core.term || index < core.log.firstIndex() - 1) continue;
       if (core.log.term(index) !== term) {
         fail("G4", `${hex(core.id)} leads in term ${core.term} without committed entry ${index}`);
@@ -148,7 +162,7 @@ export class RaftInvariants {
   #checkLog({ core }: RawNode): void {
     const { log } = core;
     const first = log.firstIndex();
-    // From the end back, to where this log is known to be.
+    // Scan backward from the last index to the first entry that is already recorded.
     let index = log.lastIndex();
     const unknown: Entry[] = [];
     while (index >= first) {

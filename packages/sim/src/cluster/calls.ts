@@ -1,8 +1,8 @@
 /**
- * Calls from clients to a member, without sockets: the handlers of the member's routes get the
- * same call objects as from HTTP/2, requests and answers cross the simulated wire as bytes, and a
- * call dies with its process. Flow control of streams is a bound on the bytes that the client has
- * not taken yet.
+ * Simulates client calls to a member without sockets. Route handlers receive the same call objects
+ * as with HTTP/2, requests and responses cross the simulated network as bytes, and a call is lost
+ * when its process dies. Stream flow control is a limit on the bytes that the client has not yet
+ * consumed.
  */
 
 import { concatBytes, type TimerHandle } from "@kvorum/base";
@@ -11,11 +11,11 @@ import { GrpcStatus } from "@kvorum/proto";
 import type { Process } from "../world/process.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 
-/** What the server side of a call runs on. */
+/** The member incarnation that runs the server side of a call. */
 export interface ServingIncarnation {
   readonly process: Process;
   readonly find: (path: string) => Route | undefined;
-  /** Whether calls get through to it at all. */
+  /** Whether the incarnation accepts calls. */
   readonly isServing: boolean;
 }
 
@@ -27,20 +27,20 @@ export interface CallFailure {
 export interface UnaryReceiver {
   answered(message: Uint8Array): void;
   failed(error: CallFailure): void;
-  /** The connection is gone; the request may have got through or not. */
+  /** Called when the connection is lost. The request may or may not have reached the server. */
   lost(reason: string): void;
 }
 
 export interface StreamReceiver {
   message(message: Uint8Array): void;
-  /** The server ended it, or the connection is gone (`status` null). */
+  /** Called when the server closes the stream or the connection is lost (`status` is null). */
   ended(end: { readonly status: number | null; readonly message: string }): void;
 }
 
 export interface WireOptions {
   readonly scheduler: Scheduler;
   readonly delayMs: () => number;
-  /** Bytes of a stream that may be under way to a client. */
+  /** Flow-control window: the maximum bytes in flight to the client on one stream. */
   readonly streamWindowBytes: number;
 }
 
@@ -48,7 +48,9 @@ export type CallMetadata = Readonly<Record<string, string>>;
 
 const PEER: Peer = { address: "simulated:1", tlsCommonName: null };
 
-/** One connection of one client to one life of a member. In order, in both directions. */
+/**
+ * A connection from one client to one member incarnation. Delivery is ordered in both directions.
+ */
 export class ClientConnection {
   readonly #life: ServingIncarnation;
   readonly #wire: WireOptions;
@@ -65,14 +67,14 @@ export class ClientConnection {
     return this.#life;
   }
 
-  /** The process has died: its kernel tells the client. */
+  /** Notifies the client that the server process has died, as the server's kernel would. */
   broken(reason: string): void {
     const open = [...this.#open];
     this.#open.clear();
     for (const call of open) this.#back(() => call.lost(reason), true);
   }
 
-  /** The server closes the connection; on its thread. */
+  /** Closes the connection from the server side. Runs on the server's thread. */
   closeByServer(): void {
     const open = [...this.#open];
     this.#open.clear();
@@ -82,7 +84,10 @@ export class ClientConnection {
     }
   }
 
-  /** Returns a function that cancels the call: nothing is received after that. */
+  /**
+   * Starts a unary call. Returns a function that cancels it, after which the receiver is not
+   * called.
+   */
   unary(
     path: string,
     request: Uint8Array,
@@ -123,7 +128,7 @@ export class ClientConnection {
       });
   }
 
-  /** @param request - where the server alone streams. */
+  /** @param request - the single request of a server-streaming call. */
   stream(
     path: string,
     receiver: StreamReceiver,
@@ -182,7 +187,7 @@ export class ClientConnection {
     scheduler.at(this.#lastThereMs, () => this.#life.process.deliver(action));
   }
 
-  /** @param isAlways - also when the process has died meanwhile. */
+  /** @param isAlways - deliver even if the server process has died. */
   #back(action: () => void, isAlways = false): void {
     const { scheduler, delayMs } = this.#wire;
     const { process } = this.#life;
@@ -234,7 +239,10 @@ abstract class ServerCall {
     this.#onCancel?.(reason);
   }
 
-  /** Answers of a dead process reach nobody. */
+  /**
+   * Closes the call. Returns false if it is already closed or the process is dead, in which case no
+   * response is sent.
+   */
   protected close(): boolean {
     if (!this.isOpen || !this.process.isAlive) return false;
     this.isOpen = false;
@@ -287,7 +295,7 @@ class ServerUnary extends ServerCall implements UnaryCall {
     this.#awaitedBytes = messageBytes;
   }
 
-  /** Parts reach the client together, once they are all there. */
+  /** Buffers a part of the response. The client receives all parts together after the last one. */
   respondPart(part: Uint8Array): boolean {
     if (!this.isOpen) return false;
     this.#parts.push(part.slice());
@@ -378,7 +386,7 @@ export class ServerStream extends ServerCall implements StreamCall {
     if (this.close()) this.#client.ended({ status, message });
   }
 
-  /** From the client. */
+  /** Receives a message from the client. */
   receive(message: Uint8Array): void {
     if (!this.isOpen) return;
     if (this.#isReading && this.#unread.length === 0) this.#handOver(message);
@@ -389,7 +397,7 @@ export class ServerStream extends ServerCall implements StreamCall {
     if (this.isOpen) this.#onHalfClose();
   }
 
-  /** The client has taken that much. */
+  /** Records that the client has consumed `bytes` bytes. */
   taken(bytes: number): void {
     this.bufferedBytes -= bytes;
     if (!this.isOpen || !this.#isBlocked || this.bufferedBytes > this.#windowBytes / 2) return;
@@ -402,7 +410,10 @@ export class ServerStream extends ServerCall implements StreamCall {
   }
 }
 
-/** A view of what arrived is valid only during the call: later use must show. */
+/**
+ * Passes a copy of `message` to `use` and then overwrites it, to expose handlers that keep the view
+ * after the call.
+ */
 function lend(message: Uint8Array, use: (view: Uint8Array) => void): void {
   const view = message.slice();
   use(view);

@@ -1,6 +1,6 @@
 /**
- * The watches of one client: all on one stream at a time, to one member. When the stream breaks
- * they go on at another member, each from the revision after the last that it has seen.
+ * The watches of one client, which share a single stream to one member. If the stream breaks, each
+ * watch resumes on another member at the revision after the last one it received.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -19,10 +19,10 @@ interface ClientWatch {
   readonly id: bigint;
   readonly request: etcdserverpb.WatchCreateRequest;
   record: Watch | null;
-  /** Where to go on; 0: where the member stands. */
+  /** The revision to resume at, or 0 for the member's current revision. */
   nextRevision: number;
   isOnStream: boolean;
-  /** The member has answered its creation on this stream. */
+  /** Whether the member has confirmed the watch's creation on this stream. */
   isCreated: boolean;
 }
 
@@ -33,7 +33,7 @@ export interface ClientWatchesOptions {
   readonly recorder: HistoryRecorder;
   readonly pick: () => SimulatedMember | null;
   readonly connect: (member: SimulatedMember) => ClientConnection | null;
-  /** Null where nobody is asked who calls. */
+  /** Null if the client does not authenticate. */
   readonly credentials: Credentials | null;
 }
 
@@ -53,7 +53,7 @@ export class ClientWatches {
     return this.#watches.length;
   }
 
-  /** The member that the stream goes to; empty for none. */
+  /** The member that the stream is connected to, or an empty string if there is no stream. */
   get member(): string {
     return this.#stream === null ? "" : this.#member;
   }
@@ -85,7 +85,7 @@ export class ClientWatches {
     if (this.#stream !== null) this.#send({ progressRequest: {} });
   }
 
-  /** Breaks the stream on purpose; the watches go on elsewhere. */
+  /** Deliberately breaks the stream, so that the watches resume on a new one. */
   move(): void {
     const stream = this.#stream;
     if (stream === null) return;
@@ -149,13 +149,13 @@ export class ClientWatches {
       for (const watch of this.#watches) {
         if (!watch.isOnStream) continue;
         recorder.watchResponse(watch.record!, response, scheduler.nowMs);
-        // The mark does not speak of watches that the member had not created when it sent it.
+        // A progress notification does not cover watches that the member created after sending it.
         if (watch.isCreated) this.#mark(watch, response);
       }
       return;
     }
     if (response.watchId === STREAM_ID && response.canceled) {
-      // Not created: which one it was is not said.
+      // A watch creation failed, and the response does not identify the watch.
       this.#stream!.cancel();
       this.#ended(response.cancelReason);
       return;
@@ -170,7 +170,7 @@ export class ClientWatches {
         watch.isOnStream = false;
         watch.nextRevision = compactRevision;
         this.#watches = this.#watches.filter((other) => other !== watch);
-        // The id is still in use on this stream: go on under another.
+        // The ID is still in use on this stream, so resume with a new ID.
         const next = { ...watch, id: this.#nextId++ };
         this.#watches.push(next);
         this.#create(next);
@@ -180,7 +180,7 @@ export class ClientWatches {
     this.#mark(watch, response);
   }
 
-  /** Where the watch would go on if the stream broke now. */
+  /** Updates the revision at which the watch would resume if the stream broke. */
   #mark(watch: ClientWatch, response: etcdserverpb.WatchResponse): void {
     const last = response.events[response.events.length - 1];
     if (last !== undefined) {

@@ -1,7 +1,7 @@
 /**
- * A client of the simulated cluster: one request at a time from its workload, on whatever member
- * it happens to like, with time-outs, changes of member and watches that it resumes. Everything it
- * does and sees goes into the recorder.
+ * A client of the simulated cluster. It sends its workload's requests one at a time to a random
+ * member, times out, switches members and resumes its watches. All of its requests and responses go
+ * to the history recorder.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -20,10 +20,10 @@ import type { Credentials } from "./credentials.ts";
 import { receiveChunks } from "./range-chunks.ts";
 import { codecs, encodeCall, RANGE_STREAM_PATH } from "./rpc.ts";
 
-/** Before a client that finds no member looks again. */
+/** Delay before retrying when no member is available. */
 const RETRY_MS = 40;
 
-/** Sent again as they are when nobody knows whether they were done: they may be done twice. */
+/** Methods that may be retried unchanged after an unknown outcome, and so may execute twice. */
 const repeatable: ReadonlySet<string> = new Set(["Put", "DeleteRange"]);
 
 export interface ClientOptions {
@@ -35,11 +35,11 @@ export interface ClientOptions {
   readonly recorder: HistoryRecorder;
   readonly workload: WorkloadClient;
   readonly meanThinkMs: number;
-  /** Members that this client may use. */
+  /** Returns whether this client may use `member`. */
   readonly mayUse: (member: SimulatedMember) => boolean;
-  /** Null where nobody is asked who calls. */
+  /** Null if the client does not authenticate. */
   readonly credentials: Credentials | null;
-  /** Of its watches, which are not judged by permissions. */
+  /** Credentials for the client's watches, which the permission checker ignores. */
   readonly watchCredentials: Credentials | null;
 }
 
@@ -69,12 +69,12 @@ export class SimulatedClient {
     this.#later(this.#thinkMs());
   }
 
-  /** Sends no more requests; watches go on. */
+  /** Stops sending requests. Watches continue. */
   stop(): void {
     this.#hasStopped = true;
   }
 
-  /** The request in flight, if there was one, has ended. */
+  /** Whether the client has stopped and has no request in flight. */
   get isQuiet(): boolean {
     return this.#hasStopped && this.#isIdle;
   }
@@ -140,7 +140,10 @@ export class SimulatedClient {
     return members.length === 0 ? null : random.pick(members);
   }
 
-  /** @param isRetry - it was refused for its token, and the client has logged in again. */
+  /**
+   * @param isRetry - the previous attempt was rejected because of its token, and the client has
+   *   logged in again.
+   */
   #call(
     call: Parameters<HistoryRecorder["callAny"]>[0],
     connection: ClientConnection,
@@ -165,7 +168,7 @@ export class SimulatedClient {
       }
       this.#isIdle = true;
       workload.ended(operation);
-      // After trouble another member may do better.
+      // After a failure, another member may work better.
       if (outcome !== "done" && random.below(2) === 0) this.#connection = null;
       const isRepeated = outcome === "unknown" && repeatable.has(method) && random.below(3) === 0;
       const next = isRepeated && !this.#hasStopped ? this.#connected() : null;

@@ -1,7 +1,6 @@
 /**
- * A cluster of simulated members: where they run, their lives one after the other, and what can
- * happen to them. What they must not do is collected in `violations`; the run decides what to do
- * about it.
+ * A cluster of simulated members: their hosts, their successive incarnations, and the faults that
+ * can be injected into them. Incorrect behavior is collected in `violations` for the run to handle.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -22,12 +21,12 @@ export const CLUSTER_TOKEN = "simulated";
 const WALL_START_MS = 1_767_225_600_000;
 
 export interface ClockSettings {
-  /** Milliseconds of the monotonic clock in one of true time. */
+  /** Monotonic clock milliseconds per millisecond of true time. */
   readonly rate: number;
   readonly monotonicStartMs: number;
 }
 
-/** What all members have alike. */
+/** Settings shared by all members. */
 export type CommonSettings = Omit<
   MemberSettings,
   "name" | "serverVersion" | "advertisePeerUrls" | "advertiseClientUrls"
@@ -41,16 +40,19 @@ export interface ClusterOptions {
   readonly settings: CommonSettings;
   readonly clientWire: WireOptions;
   readonly progressNotifyIntervalMs: number;
-  /** Instead of those of the log; false by default. */
+  /**
+   * Use signed tokens instead of simple tokens, which are replicated through the log. Defaults to
+   * false.
+   */
   readonly hasSignedTokens?: boolean;
   readonly clockOf: () => ClockSettings;
   readonly timerDelayMs: () => number;
   readonly log: ((member: string, line: string) => void) | null;
-  /** A life has begun, its disk is open. */
+  /** Called when a new incarnation has opened its disk. */
   readonly opened: (member: SimulatedMember, life: MemberIncarnation) => void;
 }
 
-/** A member over all its lives. */
+/** A member across all its incarnations. */
 export class SimulatedMember {
   readonly name: string;
   readonly host: Host;
@@ -58,22 +60,28 @@ export class SimulatedMember {
   readonly content: StoredContent;
   readonly bootstrap: Bootstrap;
   readonly clock: ClockSettings;
-  /** Of its next life. */
+  /** The release that the next incarnation runs. */
   release: string = SERVER_VERSION;
-  /** Not null: its release is older than its cluster, so it has to refuse its start. */
+  /**
+   * If set, the member's release is older than the cluster version, so startup must fail. Called
+   * when it does.
+   */
   refused: (() => void) | null = null;
   life: MemberIncarnation | null = null;
-  /** CPU time of an event; a slow member has more. */
+  /** CPU time per event. Higher for a slow member. */
   eventCostMs = 0;
   wallOffsetMs = 0;
-  /** Not null: the wall clock stands still. */
+  /** If set, the wall clock is frozen at this time. */
   wallFrozenAtMs: number | null = null;
-  /** The cluster has removed it; it does not come back. */
+  /** Whether the member was removed from the cluster. It is never restarted. */
   isRemoved = false;
-  /** It does not come back before the end of the faults. */
+  /** Whether the member stays down until the fault phase is over. */
   isHeldDown = false;
   livesCount = 0;
-  /** Not null: each life ends for want of memory after so many steps; null of it: this one not. */
+  /**
+   * If set, returns the number of steps after which an incarnation runs out of memory, or null if
+   * it does not.
+   */
   stepsToLive: (() => number | null) | null = null;
   readonly connections = new Set<ClientConnection>();
 
@@ -96,7 +104,7 @@ export class SimulatedMember {
     return this.bootstrap.memberId;
   }
 
-  /** The running member whose disk is open; null where there is none. */
+  /** The running member, or null if it is down or has not opened its disk yet. */
   get member(): Member | null {
     return this.life?.process.isAlive === true ? this.life.member : null;
   }
@@ -120,7 +128,7 @@ export class SimulatedCluster {
   };
   readonly crashPointsHit = new Map<string, number>();
   readonly #options: ClusterOptions;
-  /** Members that are ending in good order. */
+  /** Members that are shutting down gracefully. */
   readonly #stopping = new Set<SimulatedMember>();
 
   constructor(options: ClusterOptions) {
@@ -131,7 +139,7 @@ export class SimulatedCluster {
     return this.#options.scheduler;
   }
 
-  /** Makes the founders of a cluster; they are started one by one. */
+  /** Creates the initial members of the cluster. The caller starts each of them. */
   found(count: number): void {
     const names = Array.from({ length: count }, (_, i) => `n${i + 1}`);
     const hosts = names.map((name) => this.#options.network.addHost(name));
@@ -146,12 +154,12 @@ export class SimulatedCluster {
     }
   }
 
-  /** A place for a member that is going to be added. */
+  /** Creates a host for a member that will be added. */
   addHost(): Host {
     return this.#options.network.addHost(`n${this.#options.network.hosts.length + 1}`);
   }
 
-  /** A member that the cluster has been told of, ready to be started. */
+  /** Creates, but does not start, a member that has been added to the cluster. */
   join(host: Host, bootstrap: Bootstrap): SimulatedMember {
     return this.#add(host, bootstrap);
   }
@@ -173,7 +181,7 @@ export class SimulatedCluster {
     return this.members.find((member) => member.name === name) ?? null;
   }
 
-  /** The running member that leads in the highest term. */
+  /** Returns the running leader with the highest term. */
   leader(): SimulatedMember | null {
     let leader: SimulatedMember | null = null;
     let term = -1;
@@ -186,12 +194,12 @@ export class SimulatedCluster {
     return leader;
   }
 
-  /** Members that run and serve. */
+  /** Returns the members that are serving clients. */
   serving(): SimulatedMember[] {
     return this.members.filter(({ life }) => life?.isServing === true);
   }
 
-  // Lives ------------------------------------------------------------------------------------
+  // Lifecycle --------------------------------------------------------------------------------
 
   start(member: SimulatedMember): void {
     if (member.isUp || member.isRemoved) return;
@@ -203,7 +211,7 @@ export class SimulatedCluster {
     const process = new Process({
       scheduler,
       clockRate: member.clock.rate,
-      // A machine that was up before: the monotonic clock goes on over lives of the process.
+      // The host stays up, so the monotonic clock continues across process restarts.
       monotonicStartMs: member.clock.monotonicStartMs + scheduler.nowMs * member.clock.rate,
       wallMs: (nowMs) => (member.wallFrozenAtMs ?? nowMs) + WALL_START_MS + member.wallOffsetMs,
       timerDelayMs,
@@ -254,7 +262,7 @@ export class SimulatedCluster {
     member.content.crash(kind);
   }
 
-  /** Ends the member in good order; calls back when it has ended. */
+  /** Stops the member gracefully and calls `done` when it has stopped. */
   stop(member: SimulatedMember, done: () => void = () => {}): void {
     const { life } = member;
     if (life === null || this.#stopping.has(member)) return;
@@ -262,7 +270,7 @@ export class SimulatedCluster {
     this.#note(`${member.name} stops`);
     this.#stopping.add(member);
     life.process.deliver(() => {
-      // Listeners and connections end before the member does.
+      // Listeners and connections close before the member stops.
       for (const connection of member.connections) connection.closeByServer();
       life.stop().then(
         () => {
@@ -282,14 +290,14 @@ export class SimulatedCluster {
     });
   }
 
-  /** Lets the present life end as `stepsToLive` says. */
+  /** Schedules an out-of-memory crash of the current incarnation according to `stepsToLive`. */
   limitMemory(member: SimulatedMember): void {
     const steps = member.stepsToLive?.() ?? null;
     if (steps === null) return;
     member.life?.process.dieAfter(steps, () => this.crash(member, "exit", "out of memory"));
   }
 
-  /** Nothing of it is left: another machine, or an empty disk. */
+  /** Removes the member permanently, as if its host were replaced or its disk wiped. */
   retire(member: SimulatedMember): void {
     member.isRemoved = true;
     if (member.life !== null) this.crash(member, "exit", "retired");
@@ -306,18 +314,18 @@ export class SimulatedCluster {
     member.life.process.resume();
   }
 
-  /** They do not hear each other. */
+  /** Returns whether the link between two members is cut in either direction. */
   isCut(a: SimulatedMember, b: SimulatedMember): boolean {
     const { network } = this.#options;
     return network.isCut(a.name, b.name) || network.isCut(b.name, a.name);
   }
 
-  /** Somebody who has applied the member's removal tells it so. */
+  /** Notifies the member of its removal, as a peer that has applied the removal would. */
   refuse(member: SimulatedMember): void {
     this.#options.network.refuse(member.host, member.id);
   }
 
-  /** CPU time of each of its events, from now on. */
+  /** Sets the member's CPU time per event. */
   slow(member: SimulatedMember, eventCostMs: number): void {
     member.eventCostMs = eventCostMs;
     if (member.life !== null) member.life.process.eventCostMs = eventCostMs;
@@ -341,12 +349,15 @@ export class SimulatedCluster {
     member.connections.clear();
   }
 
-  /** A read of its store, by whoever looks at it from outside, found this. */
+  /** Reports an error that an outside observer got when reading the member's store. */
   reportDamage(member: SimulatedMember, error: unknown): void {
     if (member.life !== null) this.#failed(member, member.life, error);
   }
 
-  /** The member could not go on: its process ends. Whether it had a reason is judged here. */
+  /**
+   * Kills the process of a member that hit a fatal error. Records a violation unless the error was
+   * expected.
+   */
   #failed(member: SimulatedMember, life: MemberIncarnation, error: unknown): void {
     if (member.life !== life || !life.process.isAlive) return;
     this.counts.failures++;
@@ -363,7 +374,7 @@ export class SimulatedCluster {
     member.content.crash("exit");
   }
 
-  /** The member says that it has been removed: production stops it then. */
+  /** Stops a member that reports its own removal, as production does. */
   #left(member: SimulatedMember, life: MemberIncarnation): void {
     const { network } = this.#options;
     if (member.life !== life) return;
@@ -396,7 +407,7 @@ export class SimulatedCluster {
   }
 }
 
-/** The disk's error, or one that it caused. */
+/** Returns whether `error` is a StorageError or was caused by one. */
 function isStorageError(error: unknown): boolean {
   for (let at = error; at instanceof Error; at = at.cause) {
     if (at instanceof StorageError) return true;

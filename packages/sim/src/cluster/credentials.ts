@@ -1,7 +1,7 @@
 /**
- * Who a simulated client says it is: a user with a password, and the token that it last got for
- * them. As with etcd's own clients, a call that was refused for its token is followed by a new
- * login; while auth is off there is no token.
+ * The credentials of a simulated client: a user, a password and the latest token. Like etcd's
+ * clients, it logs in again after a call is rejected because of its token. There is no token while
+ * auth is disabled.
  */
 
 import { type ErrorCode, errorTable, etcdserverpb } from "@kvorum/proto";
@@ -27,7 +27,7 @@ export class Credentials {
 
   constructor(options: {
     readonly user: string;
-    /** As of now; it may be changed. */
+    /** Returns the current password, which may change. */
     readonly password: () => string;
     readonly scheduler: Scheduler;
   }) {
@@ -36,7 +36,7 @@ export class Credentials {
     this.#scheduler = options.scheduler;
   }
 
-  /** For the next call. */
+  /** Metadata for the next call. */
   get metadata(): Readonly<Record<string, string>> {
     return this.#metadata;
   }
@@ -45,14 +45,14 @@ export class Credentials {
     return this.#needsLogin;
   }
 
-  /** A call ended with this text. True where a new login may help. */
+  /** Handles the error message of a failed call. Returns true if logging in again may help. */
   refused(text: string): boolean {
     const isOfToken = [...renewing].some((known) => text.includes(known));
     if (isOfToken) this.#needsLogin = true;
     return isOfToken;
   }
 
-  /** Logs in, and calls back when that has ended in any way. */
+  /** Logs in and calls `done`, whether or not the login succeeds. */
   login(connection: ClientConnection, done: () => void): void {
     let isOpen = true;
     const end = (token: string | null, isKnown: boolean): void => {

@@ -1,4 +1,4 @@
-/** Bugs of members that random runs found, each in the shortest story that shows it. */
+/** Regression tests for member bugs found by random runs, each reduced to a minimal scenario. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ import { calmDisk } from "../world/disk.ts";
 import { setWalDefaults } from "../world/wal-settings.ts";
 import type { SimulatedMember } from "./cluster.ts";
 
-test("Member stops although proposals wait for a leader that does not come", async () => {
+test("Member stops even if proposals are waiting for a leader", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(2);
@@ -46,7 +46,7 @@ test("Member stops although proposals wait for a leader that does not come", asy
   }
 });
 
-test("Member does not revoke a lease that another leader has renewed while it was paused", async () => {
+test("Member does not revoke a lease that a new leader renewed while the member was paused", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(3);
@@ -74,7 +74,7 @@ test("Member does not revoke a lease that another leader has renewed while it wa
     await call("Lease/LeaseGrant", etcdserverpb.encodeLeaseGrantRequest({ ID, TTL: 6 }));
     const old = cluster.leader()!;
     cluster.pause(old);
-    // The next leader begins the lease anew; the old one still counts from the grant.
+    // The new leader restarts the lease's TTL, while the old leader still counts from the grant.
     await scheduler.run(scheduler.nowMs + 6200);
     assert.notEqual(cluster.leader(), old);
     cluster.resume(old);
@@ -88,7 +88,7 @@ test("Member does not revoke a lease that another leader has renewed while it wa
   }
 });
 
-test("Member stops only when an export of its database has ended, which it does soon", async () => {
+test("Member aborts a database export promptly and waits for it before stopping", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(1);
@@ -121,7 +121,7 @@ test("Member stops only when an export of its database has ended, which it does 
   }
 });
 
-test("Member refuses a database of its leader that was damaged before a crash was over", async () => {
+test("Member rejects a database snapshot from the leader that was corrupted before crash recovery", async () => {
   const undo = setWalDefaults(16_384);
   try {
     const { cluster, scheduler, network } = makeCluster(3, {
@@ -148,7 +148,7 @@ test("Member refuses a database of its leader that was damaged before a crash wa
       connection.unary("/etcdserverpb.KV/Put", request, { timeoutMs: null }, receiver);
       await scheduler.run(scheduler.nowMs + 50);
     }
-    // The log has the snapshot's record, the store is still the old one.
+    // Crash when the WAL has the snapshot record but the store has not been replaced yet.
     victim.disk.crashAt = (point) => point === "before replace store";
     cut("heal");
     await scheduler.run(scheduler.nowMs + 10_000, { isOver: () => !victim.isUp });
@@ -159,7 +159,7 @@ test("Member refuses a database of its leader that was damaged before a crash wa
       .fileSystem()
       .list(directory)
       .find((one) => one.endsWith(".snap.db"));
-    assert.ok(name !== undefined, "no database is left");
+    assert.ok(name !== undefined, "no snapshot database file remains");
     const path = `${directory}/${name}`;
     const offset = Buffer.from(files.peek(path)!).lastIndexOf("precious");
     assert.ok(offset > 0);
@@ -168,17 +168,17 @@ test("Member refuses a database of its leader that was damaged before a crash wa
     victim.disk.crashAt = () => false;
     cluster.start(victim);
     await scheduler.run(scheduler.nowMs + 5000);
-    assert.equal(cluster.counts.damaged, 1, "the damage was not found");
+    assert.equal(cluster.counts.damaged, 1, "the corruption was not detected");
     assert.deepEqual(cluster.violations, []);
   } finally {
     undo();
   }
 });
 
-test("Member that stops while it applies its removal leaves no timer behind", async () => {
+test("Member leaks no timer if it stops while applying its own removal", async () => {
   const undo = setWalDefaults(65_536);
   try {
-    // From the request to the leader until the follower has long applied it.
+    // Cover the time from the request to the leader until well after the follower applies it.
     for (let delayMs = 0; delayMs < 10; delayMs += 0.5) {
       const { cluster, scheduler } = makeCluster(3, { strictReconfigCheck: false });
       for (const member of cluster.members) cluster.start(member);
@@ -204,7 +204,7 @@ test("Member that stops while it applies its removal leaves no timer behind", as
   }
 });
 
-test("Member fails no write while it hands its leadership to somebody who is cut off", async () => {
+test("Member fails no writes while transferring leadership to a partitioned member", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler, network } = makeCluster(3);
@@ -237,7 +237,7 @@ test("Member fails no write while it hands its leadership to somebody who is cut
     call(follower!, "KV/Put", put);
     await scheduler.run(scheduler.nowMs + 500);
     assert.deepEqual(outcomes, []);
-    // Raft gives the handover up after an election timeout.
+    // Raft aborts the leadership transfer after an election timeout.
     await scheduler.run(scheduler.nowMs + 1500);
     assert.deepEqual(outcomes, ["KV/Put answered", "KV/Put answered"]);
     assert.deepEqual(cluster.violations, []);
@@ -247,7 +247,7 @@ test("Member fails no write while it hands its leadership to somebody who is cut
 });
 
 for (const meanSyncMs of [0.5, 25]) {
-  test(`a lone member takes back a second voter that never started, and stays alone after a crash (syncs of ${meanSyncMs} ms)`, () =>
+  test(`a single member removes a second voter that never started, and the removal survives a crash (syncs of ${meanSyncMs} ms)`, () =>
     takeBackVoter(meanSyncMs));
 }
 
@@ -302,7 +302,7 @@ async function takeBackVoter(meanSyncMs: number): Promise<void> {
   }
 }
 
-test("a member whose store writes nothing takes no more entries at the limit, and catches up after", async () => {
+test("a member with a stalled backend stops accepting entries at the limit, then catches up", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(3, {
@@ -339,7 +339,7 @@ test("a member whose store writes nothing takes no more entries at the limit, an
     Object.defineProperty(backend, "pendingBytes", {
       get: () => (isBehind ? Number.POSITIVE_INFINITY : (bytes.get!.call(backend) as number)),
     });
-    // More than raft's window of messages, for several election timeouts.
+    // Exceed Raft's in-flight window, for several election timeouts.
     assert.equal(await put(1000), 1000);
     assert.equal(store.revision, revision);
     assert.deepEqual([cluster.leader(), leader.member!.replica.status.term], [leader, term]);
@@ -353,7 +353,7 @@ test("a member whose store writes nothing takes no more entries at the limit, an
   }
 });
 
-test("Candidate asks for votes only when its term would survive a crash", async () => {
+test("Candidate requests votes only after its term is durable", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler, network } = makeCluster(3);
@@ -363,7 +363,7 @@ test("Candidate asks for votes only when its term would survive a crash", async 
     const candidate = cluster.members.find((member) => member !== leader)!;
     const put = etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) });
     const receiver = { answered: () => {}, failed: () => {}, lost: () => {} };
-    // Its log is synced beside the loop once that has taken long.
+    // After slow syncs, the WAL switches to syncing off the event loop.
     candidate.disk.settings = { ...calmDisk, meanSyncMs: 100 };
     for (let i = 0; i < 8; i++) {
       cluster.connect(leader)!.unary("/etcdserverpb.KV/Put", put, { timeoutMs: null }, receiver);
@@ -380,8 +380,8 @@ test("Candidate asks for votes only when its term would survive a crash", async 
     while (claimedTerm === 0 && scheduler.nowMs < latestMs) {
       await scheduler.run(scheduler.nowMs + 0.1);
     }
-    assert.notEqual(claimedTerm, 0, "nobody asked for votes");
-    // Nothing survives that was not synced.
+    assert.notEqual(claimedTerm, 0, "no votes were requested");
+    // Discard all unsynced data.
     candidate.disk.files.powerLossAtRandom = () => candidate.disk.files.powerLoss(() => false);
     cluster.crash(candidate, "power");
     const fileSystem = candidate.disk.files.fileSystem();
@@ -393,7 +393,7 @@ test("Candidate asks for votes only when its term would survive a crash", async 
   }
 });
 
-test("Removed leader refuses a write so that its client may try another member", async () => {
+test("Removed leader rejects a write so that the client can retry on another member", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(3, { strictReconfigCheck: false });
@@ -431,7 +431,7 @@ test("Removed leader refuses a write so that its client may try another member",
   }
 });
 
-test("Last member refuses its own removal, and goes on", async () => {
+test("Last member rejects its own removal and keeps serving", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(1, { strictReconfigCheck: false });
@@ -471,7 +471,7 @@ const slowDiskSettings = {
   fastLeaseKeepAlive: false,
 };
 
-test("Members elect a leader although each sync takes longer than an election timeout", async () => {
+test("Members elect a leader even if each sync takes longer than an election timeout", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(3, slowDiskSettings);
@@ -479,7 +479,7 @@ test("Members elect a leader although each sync takes longer than an election ti
       member.disk.settings = { ...calmDisk, meanSyncMs: 2000 };
       cluster.start(member);
     }
-    // A dozen syncs, one after the other, from nothing to the first client.
+    // Bootstrap takes a dozen sequential syncs before the first client is served.
     await scheduler.run(40_000);
     assert.equal(cluster.serving().length, 3);
     assert.deepEqual(cluster.violations, []);
@@ -488,7 +488,7 @@ test("Members elect a leader although each sync takes longer than an election ti
   }
 });
 
-test("Leader hands over when its disk hangs, and leases that are renewed live on", async () => {
+test("Leader transfers leadership when its disk hangs, and renewed leases do not expire", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(3, slowDiskSettings);
@@ -520,7 +520,7 @@ test("Leader hands over when its disk hangs, and leases that are renewed live on
       return outcome;
     };
     const put = etcdserverpb.encodePutRequest({ key: new Uint8Array([1]) });
-    // Its log learns that the disk is slow, and syncs beside the loop.
+    // The WAL detects the slow disk and switches to syncing off the event loop.
     for (let i = 0; i < 50; i++) await call(leader, "KV/Put", put);
     const ID = 7n;
     const grant = etcdserverpb.encodeLeaseGrantRequest({ ID, TTL: 8 });
@@ -540,7 +540,7 @@ test("Leader hands over when its disk hangs, and leases that are renewed live on
   }
 });
 
-test("Leader whose disk hangs asks another member when the disk of the first hangs too", async () => {
+test("Leader with a hung disk picks another transferee if the first one's disk hangs too", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(5, slowDiskSettings);
@@ -560,7 +560,7 @@ test("Leader whose disk hangs asks another member when the disk of the first han
     const hung = { ...calmDisk, meanSyncMs: 1_000_000 };
     leader.disk.settings = hung;
     await write();
-    // Nothing is written any more, so that all others have the same entries.
+    // There are no further writes, so all followers have the same entries.
     const others = cluster.members.filter((member) => member !== leader);
     const [first] = others.sort((a, b) => (a.member!.id < b.member!.id ? -1 : 1));
     first!.disk.settings = hung;
@@ -572,7 +572,7 @@ test("Leader whose disk hangs asks another member when the disk of the first han
   }
 });
 
-test("Member serves although its own name is larger than any request may be", async () => {
+test("Member serves even if publishing its name exceeds the request size limit", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(1, { maxRequestBytes: 10 });
@@ -585,7 +585,7 @@ test("Member serves although its own name is larger than any request may be", as
   }
 });
 
-test("Follower stops soon although others write without a pause", async () => {
+test("Follower stops promptly under continuous writes", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(3, slowDiskSettings);
@@ -618,7 +618,7 @@ test("Follower stops soon although others write without a pause", async () => {
 });
 
 for (const end of ["dies", "vanishes"] as const) {
-  test(`Follower keeps writes for the next leader when its own ${end}`, async () => {
+  test(`Follower holds writes for the next leader when the current leader ${end}`, async () => {
     const undo = setWalDefaults(65_536);
     try {
       const { cluster, scheduler, network } = makeCluster(3, {
@@ -650,11 +650,11 @@ for (const end of ["dies", "vanishes"] as const) {
         );
         await scheduler.run(scheduler.nowMs + 20);
       };
-      // A write that is lost tells of a closed connection; otherwise heartbeats have to be missed.
+      // A lost write reveals a closed connection. Otherwise the follower must miss heartbeats.
       if (end === "dies") await write();
       else await scheduler.run(scheduler.nowMs + 400);
       for (let i = 0; i < 5; i++) await write();
-      assert.deepEqual(outcomes, [], "nobody leads yet");
+      assert.deepEqual(outcomes, [], "there is no leader yet");
       await scheduler.run(scheduler.nowMs + 3000);
       assert.deepEqual(outcomes, Array(5).fill("answered"));
       assert.deepEqual(cluster.violations, []);
@@ -664,7 +664,7 @@ for (const end of ["dies", "vanishes"] as const) {
   });
 }
 
-test("Client of a follower hears at once that the leader has no room for its write", async () => {
+test("Follower fails a write immediately if the leader rejects it due to backpressure", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(3);
@@ -694,7 +694,7 @@ test("Client of a follower hears at once that the leader has no room for its wri
   }
 });
 
-test("Members that are added at the same time do not cost the cluster its quorum", async () => {
+test("Adding members concurrently does not break quorum", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = makeCluster(3, { strictReconfigCheck: true });
@@ -714,7 +714,7 @@ test("Members that are added at the same time do not cost the cluster its quorum
         },
       );
     };
-    // Each of them would be harmless alone, and started ones are a majority of five, not of six.
+    // Each addition is safe by itself. The started members are a majority of five, but not of six.
     for (const member of [leader, leader, ...cluster.members]) {
       const request = { peerURLs: [cluster.addHost().url], isLearner: false };
       call(member, "Cluster/MemberAdd", etcdserverpb.encodeMemberAddRequest(request));

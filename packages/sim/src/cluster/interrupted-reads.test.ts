@@ -1,6 +1,6 @@
 /**
- * Large reads at a slow follower, one begun after the other, so that whatever strikes the member meets
- * some that wait, some that walk the index and some that fetch records.
+ * Starts staggered large reads on a slow follower, so that an interruption hits reads in every
+ * phase: queued, scanning the index and fetching records.
  */
 
 import assert from "node:assert/strict";
@@ -17,7 +17,7 @@ const KEYS = 40;
 const ALL = { key: utf8ToBytes("k"), rangeEnd: utf8ToBytes("l") };
 const READS = 12;
 const READ_GAP_MS = 15;
-/** Of each event at the follower. */
+/** CPU time per event on the follower. */
 const EVENT_COST_MS = 1;
 
 after(setWalDefaults(65_536));
@@ -43,7 +43,7 @@ class Story {
     });
   }
 
-  /** @param stepKeys - of one step of a walk through the index */
+  /** @param stepKeys - the number of keys per step of an index scan */
   static async begin(stepKeys = 1): Promise<Story> {
     const story = new Story(stepKeys);
     const { cluster } = story.stage;
@@ -85,7 +85,7 @@ class Story {
     return outcome;
   }
 
-  /** At the leader; it has to succeed. */
+  /** Sends a request to the leader and asserts that it succeeds. */
   async ask(name: string, request: object, metadata: CallMetadata = {}): Promise<Uint8Array> {
     const outcome = this.#send(this.leader, name, request, metadata);
     await this.until(() => !isOpen(outcome));
@@ -117,7 +117,9 @@ class Story {
     return reads;
   }
 
-  /** Waits for all; every answer is the whole range as it was at the answer's revision. */
+  /**
+   * Waits for all reads and asserts that each response holds the whole range as of its revision.
+   */
   async judge(reads: readonly Outcome[]): Promise<void> {
     await this.until(() => !reads.some(isOpen));
     for (const { answer } of reads) {
@@ -138,12 +140,12 @@ function isOpen({ answer, error }: Outcome): boolean {
   return answer === null && error === null;
 }
 
-/** Undefined for a read that failed. */
+/** Returns the revision of a response, or undefined if the read failed. */
 function revisionOf({ answer }: Outcome): number | undefined {
   return answer === null ? undefined : etcdserverpb.decodeRangeResponse(answer).header!.revision;
 }
 
-test("reads that a compaction overtakes answer with all that their revision had", async () => {
+test("reads overtaken by a compaction return all keys at their revision", async () => {
   const story = await Story.begin();
   const before = story.revision;
   const reads = await story.beginReads();
@@ -159,7 +161,7 @@ for (const [doing, stepKeys, store] of [
   ["walk the index", 1, "new"],
   ["fetch records", 10 * KEYS, "old"],
 ] as const) {
-  test(`reads that ${doing} when a snapshot comes answer from the ${store} store`, async () => {
+  test(`reads that ${doing} when a snapshot arrives are served from the ${store} store`, async () => {
     const story = await Story.begin(stepKeys);
     const { cluster, network } = story.stage;
     for (const { name } of cluster.members) network.cut(name, story.follower.name);
@@ -170,11 +172,15 @@ for (const [doing, stepKeys, store] of [
     const revision = (): number => story.follower.member!.store.revision;
     const reads: Outcome[] = [];
     while (revision() === before) {
-      assert.ok(reads.length < 1000, "no snapshot comes");
+      assert.ok(reads.length < 1000, "no snapshot arrived");
       reads.push(story.beginRead());
       await story.pass(READ_GAP_MS, () => revision() > before);
     }
-    assert.equal(revision(), story.revision, "it catches up by the log");
+    assert.equal(
+      revision(),
+      story.revision,
+      "the follower caught up from the log instead of a snapshot",
+    );
     const oldest = reads.find(isOpen)!;
     await story.judge(reads);
     assert.ok(reads.every(({ error }) => error === null));
@@ -182,7 +188,7 @@ for (const [doing, stepKeys, store] of [
   });
 }
 
-test("reads whose permission is taken away give nothing from then on", async () => {
+test("reads in progress fail once their permission is revoked", async () => {
   const story = await Story.begin();
   const password = "secret";
   for (const name of ["root", "reader"]) {
@@ -204,7 +210,7 @@ test("reads whose permission is taken away give nothing from then on", async () 
   await story.ask("RoleRevokePermission", { role: "reader", ...ALL }, root);
   const { appliedIndex } = story.leader.member!.store;
   await story.until(() => story.follower.member!.store.appliedIndex >= appliedIndex);
-  // What has left by then is on the wire for a moment.
+  // Let responses that were already sent arrive.
   await story.pass(2 * EVENT_COST_MS);
   const overtaken = reads.filter(isOpen);
   await story.judge(reads);
@@ -213,7 +219,7 @@ test("reads whose permission is taken away give nothing from then on", async () 
   for (const { error } of overtaken) assert.ok(rejections.includes(error!), String(error));
 });
 
-test("a member that stops in the middle of reads ends them all, and leaves no timer", async () => {
+test("a member that stops during reads finishes or fails them all and leaks no timer", async () => {
   const story = await Story.begin();
   const reads = await story.beginReads();
   let hasStopped = false;

@@ -1,4 +1,4 @@
-/** The Lock and Election services through followers, while leaders die. */
+/** Tests the Lock and Election services on followers while leaders crash. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -46,7 +46,7 @@ function call(
   return outcome;
 }
 
-test("who waits for a lock or a leadership at a follower gets it though the leader dies", async () => {
+test("a Lock or Campaign call waiting on a follower succeeds even if the leader crashes", async () => {
   const undo = setWalDefaults(65_536);
   try {
     const { cluster, scheduler } = await threeMembers();

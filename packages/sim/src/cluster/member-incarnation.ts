@@ -1,6 +1,6 @@
 /**
- * One life of a simulated member: the production member and its services on a simulated process,
- * from opening its disk to its end. Several of them follow each other on one disk.
+ * One incarnation of a simulated member: the production member and its services on a simulated
+ * process, from opening the disk until exit. Successive incarnations share one disk.
  */
 
 import { createSecretKey } from "node:crypto";
@@ -44,16 +44,16 @@ export interface IncarnationOptions {
   readonly random: SeededRandom;
   readonly progressNotifyIntervalMs: number;
   readonly hasSignedTokens: boolean;
-  /** Each line of the member's log. */
+  /** Receives each line of the member's log. */
   readonly log: ((line: string) => void) | null;
-  /** The member gave up: what production does after this is to end the process. */
+  /** Called on a fatal member error, after which production would exit the process. */
   readonly failed: (error: unknown) => void;
   readonly removed: () => void;
   readonly opened: (life: MemberIncarnation) => void;
   readonly published: (life: MemberIncarnation) => void;
 }
 
-/** The simulator does not attack passwords. */
+/** Stores passwords in plaintext, because the simulator does not test password strength. */
 const clearPasswords: PasswordAlgorithm = {
   hash: (password) => Promise.resolve(`clear:${password}`),
   verify: (password, hash) => Promise.resolve(hash === `clear:${password}`),
@@ -65,7 +65,7 @@ const TOKEN_TTL_SECONDS = 3;
 export class MemberIncarnation implements ServingIncarnation {
   readonly process: Process;
   readonly options: IncarnationOptions;
-  /** Null until its disk is open. */
+  /** Null until the member's disk is open. */
   member: Member | null = null;
   node: RawNode | null = null;
   transport: SimulatedTransport | null = null;
@@ -81,10 +81,10 @@ export class MemberIncarnation implements ServingIncarnation {
     this.fileSystem = options.disk.fileSystem(options.process);
   }
 
-  /** Opens and starts the member; what goes wrong reaches `failed`. */
+  /** Opens and starts the member. Errors are passed to `options.failed`. */
   start(): void {
     this.#open().catch((error: unknown) => {
-      // That one has been told by an event of its own.
+      // Removal is reported through a separate event.
       if (error instanceof MemberRemoved) return;
       if (this.process.isAlive) this.options.failed(error);
     });
@@ -98,7 +98,7 @@ export class MemberIncarnation implements ServingIncarnation {
     return this.#services?.routes.find(path);
   }
 
-  /** Ends the member in good order. Rejects with what prevented it. */
+  /** Stops the member gracefully. Rejects if the shutdown fails. */
   async stop(): Promise<void> {
     this.#isStopping = true;
     this.#services?.stop();
@@ -187,7 +187,7 @@ export class MemberIncarnation implements ServingIncarnation {
       tokens,
       tokenPrefix: () => `t${random.below(2 ** 32)}`,
     });
-    // From here on peers get through.
+    // This makes the member reachable by its peers.
     host.station = station;
     this.options.opened(this);
     await member.start();

@@ -1,6 +1,6 @@
 /**
- * A look at the raft node inside a member, for the checks after each step. The member keeps it to
- * itself; asking for its status calls a method of the node, which is where it is caught.
+ * Exposes a member's private Raft node to the per-step checks. `raftStatus()` calls a method of the
+ * node, which is patched temporarily to capture it.
  */
 
 import { RawNode } from "@kvorum/raft";

@@ -1,4 +1,4 @@
-/** A range whose answer comes as a stream of chunks, put together: the same as a unary one. */
+/** Reassembles a streamed range response into the equivalent unary response. */
 
 import { concatBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
@@ -12,7 +12,7 @@ export function receiveChunks(receiver: UnaryReceiver): StreamReceiver {
       chunks.push(etcdserverpb.encodeRangeResponse(rangeResponse!));
     },
     ended({ status, message }) {
-      // Encoded messages one behind the other are their merger.
+      // Concatenating encoded protobuf messages merges them.
       if (status === 0) receiver.answered(concatBytes(chunks));
       else if (status === null) receiver.lost(message);
       else receiver.failed({ status, message });

@@ -1,4 +1,4 @@
-/** The checkers are checked: each planted bug is found within a bounded number of seeds. */
+/** Tests the checkers: each planted bug must be found within a bounded number of seeds. */
 
 import assert from "node:assert/strict";
 import { on } from "node:events";
@@ -18,7 +18,7 @@ after(() => thread.terminate());
 for (const { name } of plantedBugs) {
   test(`the simulator finds the planted bug: ${name}`, async (t) => {
     let finding: Finding;
-    // Tests may be left out, the search leaves out none.
+    // Tests may be filtered out, but the search reports every bug.
     do [finding] = (await findings.next()).value;
     while (finding.name !== name);
     assert.ok(finding.violation !== null, `not found in ${MAX_SEEDS} seeds`);

@@ -1,8 +1,8 @@
 /**
- * Bugs that are put into the members of a run on purpose, to see that the checkers find them: the
- * historic ones of etcd and classics of the trade (docs/spec/reliability.md 5). Each is planted by
- * patching a method for the time of a run, on a production class or on a seam of the simulator; no
- * production code knows of it.
+ * Bugs that are deliberately injected into members to verify that the checkers find them. They
+ * include historical etcd bugs and classic distributed-systems bugs (docs/spec/reliability.md 5).
+ * Each one patches a method of a production or simulator class for the duration of a run, so
+ * production code needs no hooks.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -23,11 +23,14 @@ import { Process } from "../world/process.ts";
 
 export interface PlantedBug {
   readonly name: string;
-  /** Puts the bug in; returns what takes it out again. */
+  /** Injects the bug and returns a function that removes it. */
   readonly plant: () => () => void;
-  /** The plan in which it can show: with the faults and clients that it needs. */
+  /** Adjusts a plan to include the faults and clients that expose the bug. */
   readonly shape: (plan: Plan) => Plan;
-  /** Where the search begins: a seed that shows it at present. Default 1. */
+  /**
+   * The seed at which the search starts, chosen because it currently exposes the bug. Defaults to
+   * 1.
+   */
   readonly firstSeed?: number;
 }
 
@@ -37,7 +40,10 @@ type Methods<T> = {
   [K in keyof T]: T[K] extends (...parameters: never[]) => unknown ? K : never;
 }[keyof T];
 
-/** Replaces a method; `make` gets the one that was there. */
+/**
+ * Replaces a method with the result of `make`, which receives the original. Returns an undo
+ * function.
+ */
 function patch<T extends object, K extends Methods<T>>(
   prototype: T,
   name: K,
@@ -60,7 +66,7 @@ function both(...undo: readonly (() => void)[]): () => void {
 
 type Kind = Plan["faults"][number]["kind"];
 
-/** Faults of the given kinds all along, in place of those of the plan. */
+/** Returns `count` evenly spaced faults of the given kinds, to replace the plan's faults. */
 function faultsOf(plan: Plan, kinds: readonly Kind[], count: number): Plan["faults"] {
   return Array.from({ length: count }, (_, i) => ({
     atMs: 500 + Math.floor(((plan.durationMs - 500) * i) / count),
@@ -91,9 +97,9 @@ function shaped(
   });
 }
 
-// Requests on their way ----------------------------------------------------------------------
+// Requests in flight -------------------------------------------------------------------------
 
-/** Clients believe to send one request, the member gets another. */
+/** Rewrites unary requests in transit, without the client's knowledge. */
 function rewriteUnary(rewrite: (path: string, request: Uint8Array) => Uint8Array): () => void {
   return patch(
     ClientConnection.prototype,
@@ -232,7 +238,7 @@ export const plantedBugs: readonly PlantedBug[] = [
       clientsCount: 8,
       settings: {
         ...plan.settings,
-        // A leader that was cut off believes in itself for long; the others elect soon.
+        // A partitioned leader is slow to step down, while the others soon elect a new one.
         heartbeatIntervalMs: 20,
         electionTimeoutMs: 400,
         preVote: false,
@@ -294,7 +300,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "lock without fencing",
     shape: shaped({ kinds: ["pause", "crash"], count: 6, profile: "locks" }, (plan) => ({
-      // Whoever holds a lock is slow, and leases are short.
+      // Lock holders are slow and leases are short.
       durationMs: 9000,
       clientsCount: 6,
       meanThinkMs: 120,
@@ -353,7 +359,7 @@ export const plantedBugs: readonly PlantedBug[] = [
         (original) =>
           function sendJoined(this: ServerStream, head, body) {
             if (!this.path.endsWith("/Watch")) return original.call(this, head, body);
-            // Nobody is told that the client falls behind, and what does not fit is dropped.
+            // Never signal backpressure, and drop messages that do not fit.
             const isStarved = this.bufferedBytes > 60 && body.length > 20;
             if (!isStarved) original.call(this, head, body);
             return true;
@@ -482,7 +488,7 @@ export const plantedBugs: readonly PlantedBug[] = [
         "unary",
         (original) =>
           function unary(this: ClientConnection, path, request, options, receiver) {
-            // The operator is root: whoever comes next is taken for him.
+            // The operator is root, so reusing its token authenticates later calls as root.
             const { metadata } = options;
             if (path.startsWith("/etcdserverpb.Auth/")) last = metadata ?? {};
             else if (metadata !== undefined && last.token !== undefined) {

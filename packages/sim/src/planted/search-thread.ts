@@ -1,6 +1,6 @@
 /**
- * Looks for each planted bug on a thread of its own, for the reason that `run/seeds-thread.ts` gives.
- * A finding leaves as a message as soon as it is there, in the order of the list.
+ * Searches for each planted bug on a worker thread (see `run/seeds-thread.ts` for the reason). Each
+ * finding is posted as soon as it is available, in list order.
  */
 
 import { fileURLToPath } from "node:url";
@@ -13,7 +13,7 @@ export const MAX_SEEDS = 60;
 
 export interface Finding {
   readonly name: string;
-  /** What gave the bug away, and in which seed; null: nothing did. */
+  /** The violation that exposed the bug and its seed, or null if the bug was not found. */
   readonly violation: string | null;
 }
 

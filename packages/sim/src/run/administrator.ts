@@ -1,7 +1,6 @@
 /**
- * The operator of a simulated cluster: adds, promotes, removes and replaces members, starts those
- * that the cluster has been told of, defragments and moves the leadership, through the same
- * services as everybody else.
+ * The operator of a simulated cluster. It adds, promotes, removes and replaces members, starts
+ * newly added members, defragments and transfers leadership, using the same services as any client.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -12,15 +11,15 @@ import type { Host } from "../world/network.ts";
 import type { Scheduler } from "../world/scheduler.ts";
 import type { Trace } from "../world/trace.ts";
 
-/** With the answer, or with why there is none. */
+/** Receives the response, or the reason why the request failed. */
 type Done = (response: Uint8Array | null, error: string | null) => void;
 
 const CLUSTER = "/etcdserverpb.Cluster";
 const MAINTENANCE = "/etcdserverpb.Maintenance";
 const MAX_MEMBERS = 6;
-/** The operator's patience with one request. */
+/** Timeout for each operator request. */
 const TIMEOUT_MS = 5000;
-/** Between two looks for members that the cluster knows and that do not run. */
+/** Interval between checks for members that were added to the cluster but have not been started. */
 const LOOK_MS = 100;
 
 export class Administrator {
@@ -28,16 +27,16 @@ export class Administrator {
   readonly #scheduler: Scheduler;
   readonly #trace: Trace;
   readonly #random: SeededRandom;
-  /** Places that the cluster has been told of or may have been. */
+  /** Hosts that have been, or may have been, added to the cluster. */
   readonly #prepared: Host[] = [];
   readonly counts = { added: 0, promoted: 0, removed: 0, refused: 0 };
-  /** Members whose removal was asked for and may still come. */
+  /** Members whose removal was requested and may still be applied. */
   readonly #removing = new Set<bigint>();
-  /** Whether the cluster can do without a member that is well. */
+  /** Returns whether the cluster can tolerate the removal of a healthy member. */
   mayRemove: () => boolean = () => true;
-  /** Who the operator is; null where nobody is asked. */
+  /** The operator's credentials, or null if it does not authenticate. */
   credentials: Credentials | null = null;
-  /** Breaks the watch streams of clients. */
+  /** Breaks the clients' watch streams. */
   moveWatches: () => void = () => {};
 
   constructor(options: {
@@ -73,7 +72,7 @@ export class Administrator {
     }
   }
 
-  /** Removes one, and puts another in its place when that is done. */
+  /** Removes a member, then adds a replacement. */
   replaceMember(random: SeededRandom): void {
     this.#remove(random, () => this.addMember({ isLearner: random.chance(1, 2) }));
   }
@@ -96,7 +95,7 @@ export class Administrator {
     this.#callAt(leader, `${MAINTENANCE}/MoveLeader`, request, () => {});
   }
 
-  /** Any request, at any member. */
+  /** Sends an arbitrary request to a random member. */
   ask(path: string, request: Uint8Array, done: Done): void {
     this.#call(path, request, done);
   }
@@ -114,13 +113,13 @@ export class Administrator {
     });
   }
 
-  /** Removes this one, if nothing comes in between. */
+  /** Requests the removal of member `id`, without checking the result. */
   removeById(id: bigint): void {
     const request = etcdserverpb.encodeMemberRemoveRequest({ ID: id });
     this.#call(`${CLUSTER}/MemberRemove`, request, () => {});
   }
 
-  /** Adds a member at a place where there was one before. */
+  /** Adds a member on a host that previously ran one. */
   addAt(host: Host, { isLearner }: { isLearner: boolean }): void {
     if (!this.#prepared.includes(host)) this.#prepared.push(host);
     const request = etcdserverpb.encodeMemberAddRequest({ peerURLs: [host.url], isLearner });
@@ -136,7 +135,7 @@ export class Administrator {
     return this.#removing.size > 0;
   }
 
-  /** Members as the furthest of the running ones knows them. */
+  /** The member list of the running member with the highest applied index. */
   get known(): readonly {
     readonly id: bigint;
     readonly isLearner: boolean;
@@ -159,7 +158,10 @@ export class Administrator {
     return this.known.filter(test).map(({ id }) => id);
   }
 
-  /** Starts prepared places that the cluster knows, and clears away members that it removed. */
+  /**
+   * Periodically starts members on prepared hosts that the cluster has added, and cleans up removed
+   * members.
+   */
   #look(): void {
     this.#scheduler.after(LOOK_MS, () => {
       this.#look();
@@ -167,7 +169,7 @@ export class Administrator {
       if (furthest === null) return;
       const { members } = furthest.member!.store;
       for (const host of [...this.#prepared]) {
-        // An id that has lived here before stays dead, whatever a member that lags says.
+        // Never reuse the ID of an earlier member, even if a lagging member still lists it.
         const own = members.list.find(
           ({ id, peerUrls }) =>
             peerUrls.includes(host.url) && !this.#cluster.members.some((one) => one.id === id),
@@ -194,7 +196,7 @@ export class Administrator {
     });
   }
 
-  /** A removed member dials the others for their streams, and is told that it is gone. */
+  /** Simulates a removed member dialing its peers' streams and being notified of its removal. */
   #refuseStreams(member: SimulatedMember, by: SimulatedMember): void {
     if (!this.#cluster.isCut(member, by)) this.#cluster.refuse(member);
   }

@@ -1,7 +1,7 @@
 /**
- * The operator who looks after users: gives every client a user of its own, switches auth on and
- * off, and changes roles, permissions, passwords and users while the clients work. One request at a
- * time, through the same services as everybody else, each until it is answered.
+ * The operator that manages auth. It creates a user for each client, enables and disables auth, and
+ * changes roles, permissions, passwords and users while the clients run. It uses the same services
+ * as any client, sends one request at a time, and retries each until it gets a response.
  */
 
 import { latin1ToBytes, type SeededRandom } from "@kvorum/base";
@@ -14,14 +14,20 @@ import type { PlannedFault } from "./planned-fault.ts";
 const ROOT = "root";
 const ROOT_PASSWORD = "of-root";
 const RETRY_MS = 50;
-/** A request that nobody wants to answer in that many attempts is given up. */
+/** A request is abandoned after this many failed attempts. */
 const MAX_ATTEMPTS = 200;
 const { READ, WRITE, READWRITE } = authpb.PermissionType;
 
 export interface AuthPlan {
-  /** Tokens that carry their user, instead of those of the log. */
+  /**
+   * Use signed tokens, which contain the user name, instead of simple tokens, which are replicated
+   * through the log.
+   */
   readonly hasSignedTokens: boolean;
-  /** Clients begin when auth is on, or soon; otherwise somebody may switch it on later. */
+  /**
+   * Whether auth is enabled when, or shortly after, the clients start. Otherwise a fault may enable
+   * it later.
+   */
   readonly isOnFromStart: boolean;
 }
 
@@ -48,7 +54,9 @@ interface Role {
   }[];
 }
 
-/** Keys of the workloads lie under `hot/`, `list/` and others; the probe's is for root. */
+/**
+ * Workload keys are under `hot/`, `list/` and other prefixes. The probe accesses its key as root.
+ */
 const roles: readonly Role[] = [
   { name: "all", permissions: [{ type: READWRITE, key: "\0", rangeEnd: "\0" }] },
   { name: "hot", permissions: [{ type: READWRITE, key: "hot/", rangeEnd: "hot0" }] },
@@ -79,11 +87,11 @@ const encoders = {
   AuthDisable: etcdserverpb.encodeAuthDisableRequest,
 };
 
-/** The state of things is as if the request had been carried out, perhaps by an earlier attempt. */
+/** Errors that mean the desired state already holds, possibly because of an earlier attempt. */
 const SETTLED = /already exists|not found|is not granted|not enabled/;
 
 export class AuthOperator {
-  /** Of the operator, whoever it is: everything that is done to the cluster is done as root. */
+  /** The root credentials, which are used for all cluster administration. */
   readonly root: Credentials;
   readonly #administrator: Administrator;
   readonly #scheduler: Scheduler;
@@ -112,7 +120,7 @@ export class AuthOperator {
     return new Credentials({ user, password, scheduler: this.#scheduler });
   }
 
-  /** Makes users and roles; most clients may do everything at first. */
+  /** Creates the users and roles. Most clients start with full permissions. */
   begin(clientsCount: number, { isOnFromStart }: AuthPlan, random: SeededRandom): void {
     this.#do("UserAdd", { name: ROOT, password: ROOT_PASSWORD });
     this.#do("RoleAdd", { name: ROOT });
@@ -128,14 +136,14 @@ export class AuthOperator {
     if (isOnFromStart) this.#switch(true);
   }
 
-  /** Nothing is left to be done. */
+  /** Whether no request is queued or in flight. */
   get isIdle(): boolean {
     return this.#queue.length === 0 && !this.#isBusy;
   }
 
-  /** A fault of kind `auth`. */
+  /** Injects a fault of kind `auth`. */
   strike(random: SeededRandom): void {
-    // Where requests get no answer, more of them help nobody.
+    // Do not queue more requests while earlier ones get no response.
     if (this.#queue.length > 20) return;
     const users = [...this.#passwords.keys()];
     const name = random.pick(users);
@@ -169,7 +177,9 @@ export class AuthOperator {
     this.#do("UserGrantRole", { user: name, role });
   }
 
-  /** Whoever logs in before the cluster has it is refused, and tries again. */
+  /**
+   * Generates a new password for `name`. Logins fail and are retried until the cluster applies it.
+   */
   #newPassword(name: string): string {
     const password = `${name}/${this.#passwordsCount++}`;
     this.#passwords.set(name, password);

@@ -1,23 +1,23 @@
-/** The options of the simulator's command. */
+/** Command-line options of the simulator. */
 
 export interface CommandLine {
-  /** Seeds to run, from `from` on. */
+  /** The number of seeds to run, starting at `from`. */
   readonly seedsCount: number;
   readonly from: number;
-  /** Stop after that long; null: after the seeds. */
+  /** Time limit in minutes. If null, the run stops after the last seed. */
   readonly minutes: number | null;
-  /** Replay this one, with its trace if asked. */
+  /** A seed to replay, optionally with its trace. */
   readonly seed: number | null;
   readonly shrink: number | null;
   readonly showsTrace: boolean;
   readonly showsLog: boolean;
-  /** Of the first phase, in simulated milliseconds. */
+  /** Duration of the fault phase, in simulated milliseconds. */
   readonly durationMs: number;
-  /** A line of figures for each invocation is appended here. */
+  /** A file to which each invocation appends a line of statistics. */
   readonly ledger: string | null;
-  /** Faults of the plan that are left out, by number. */
+  /** Indexes of the planned faults to omit. */
   readonly withoutFaults: readonly number[];
-  /** Shares of duration and clients, from the shrinker. */
+  /** Fractions of the duration and of the clients to keep, as reported by the shrinker. */
   readonly durationShare: number;
   readonly clientsShare: number;
 }

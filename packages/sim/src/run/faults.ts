@@ -1,6 +1,6 @@
 /**
- * What the faults of a plan do to a cluster. Each draws its details from a seed of its own, and
- * ends by itself or with the first phase.
+ * Injects the faults of a plan into a cluster. Each fault draws its details from a dedicated seed,
+ * and lasts until it expires or the fault phase is over.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -47,7 +47,7 @@ export class Faults {
     for (const fault of plan.faults) scheduler.at(fault.atMs, () => this.#strike(fault));
   }
 
-  /** No fault strikes, and none goes on by its own means, from now on. */
+  /** Ends the fault phase. No new fault is injected, and no active fault takes further steps. */
   end(): void {
     this.#hasEnded = true;
     this.#storms.end();
@@ -98,7 +98,7 @@ export class Faults {
     }
   }
 
-  /** Some member that runs; the leader more often than by chance. */
+  /** Picks a running member, with a bias toward the leader. */
   #victim(random: SeededRandom): SimulatedMember | null {
     const { cluster } = this.#options;
     const leader = cluster.leader();
@@ -125,11 +125,11 @@ export class Faults {
     else if (form === 1) for (const other of others) cuts.push([victim.name, other]);
     else if (form === 2) for (const other of others) cuts.push([other, victim.name]);
     else if (form === 3) {
-      // Two halves.
+      // Split the cluster in two.
       const left = new Set(names.filter(() => random.chance(1, 2)));
       for (const a of names) for (const b of names) if (left.has(a) && !left.has(b)) both(a, b);
     } else if (form === 4) {
-      // Majorities in a ring: everyone sees its neighbours only.
+      // Overlapping majorities in a ring: each member reaches only its neighbors.
       for (let i = 0; i < names.length; i++) {
         for (let j = i + 2; j < names.length; j++) {
           if (i === 0 && j === names.length - 1) continue;
@@ -196,7 +196,7 @@ export class Faults {
     const victim = this.#victim(random);
     if (victim === null) return;
     const { disk } = victim;
-    // A point that has been passed before, after some more passes.
+    // Usually pick a crash point that has been reached before, and crash after a few more passes.
     const known = [...disk.pointsPassed.keys()].sort();
     const pointToHit = known.length > 0 && random.chance(3, 4) ? random.pick(known) : null;
     let passesLeft = pointToHit === null ? random.below(120) : random.below(6);

@@ -1,15 +1,20 @@
-/** Five hundred seeds: whole clusters under faults, every promise checked. Some run twice. */
+/**
+ * Runs 500 seeds of whole clusters under faults and checks every guarantee. Some seeds run twice.
+ */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { runSeeds } from "./seeds-thread.ts";
 
 const SEEDS = 500;
-/** Simulated milliseconds under faults: most of what a longer run finds, in a few minutes for all. */
+/**
+ * Simulated milliseconds under faults. Finds most of what longer runs find, in a few minutes
+ * overall.
+ */
 const DURATION_MS = 2000;
 const TWICE_EVERY = 100;
 
-test(`${SEEDS} simulated clusters keep every promise`, async (t) => {
+test(`${SEEDS} simulated clusters uphold every guarantee`, async (t) => {
   const { failures, simulatedMs, operations } = await runSeeds({
     lastSeed: SEEDS,
     durationMs: DURATION_MS,

@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { parseCommandLine, UsageError } from "./command-line.ts";
 import { makePlan, takeShares } from "./plan.ts";
 
-test("takeShares() leaves out faults by number, and those behind the end", () => {
+test("takeShares() omits faults by index and faults after the shortened duration", () => {
   const plan = {
     ...makePlan(3),
     durationMs: 4000,
@@ -17,12 +17,12 @@ test("takeShares() leaves out faults by number, and those behind the end", () =>
   );
 });
 
-test("makePlan() draws the same for a seed each time, and another for the next", () => {
+test("makePlan() is deterministic per seed and differs between seeds", () => {
   assert.deepEqual(makePlan(7), makePlan(7));
   assert.notDeepEqual(makePlan(7), makePlan(8));
 });
 
-test("parseCommandLine() takes the documented options and refuses others", () => {
+test("parseCommandLine() accepts the documented options and rejects others", () => {
   assert.deepEqual(
     [parseCommandLine(["--seeds", "5", "--from", "9"])].map(({ seedsCount, from, seed }) => [
       seedsCount,

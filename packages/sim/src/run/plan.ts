@@ -1,10 +1,10 @@
 /**
- * What a seed means: the shape of the cluster, its settings, what its network, disks and clocks are
- * like, and the list of faults to come. Everything here is drawn before the run begins, so that a
- * fault keeps its meaning when the shrinker takes others away.
+ * Derives a plan from a seed: the cluster's shape and settings, the behavior of its network, disks
+ * and clocks, and the list of faults. Everything is drawn before the run starts, so that a fault
+ * stays the same when the shrinker removes others.
  *
- * Swarm style: in a third of the seeds each class of faults is absent, so that the others are seen
- * alone too. docs/spec/reliability.md 4.
+ * As in swarm testing, each fault class is disabled in a third of the seeds, so that the other
+ * classes are also tested without it. See docs/spec/reliability.md 4.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -22,39 +22,39 @@ export interface Plan {
   readonly membersCount: number;
   readonly clientsCount: number;
   readonly profiles: readonly WorkloadProfile[];
-  /** Pause of a client between two requests. */
+  /** Mean delay between a client's requests. */
   readonly meanThinkMs: number;
   readonly leaseTtlSeconds: number;
-  /** Of the first phase. */
+  /** Duration of the fault phase. */
   readonly durationMs: number;
   readonly settings: CommonSettings;
   readonly network: NetworkSettings;
   readonly snapshotCutPermille: number;
   readonly disk: DiskSettings;
   readonly segmentBytes: number;
-  /** Rates of monotonic clocks lie between 1 / rate and rate. */
+  /** Monotonic clock rates are between `1 / maxClockRate` and `maxClockRate`. */
   readonly maxClockRate: number;
-  /** A thousandth of the timers is late by up to this much. */
+  /** One timer in a thousand fires late, by up to this delay. */
   readonly maxTimerDelayMs: number;
   readonly clientDelayMs: number;
   readonly streamWindowBytes: number;
   readonly progressNotifyIntervalMs: number;
   readonly faults: readonly PlannedFault[];
-  /** Of the founders, in turn. */
+  /** Releases of the initial members, assigned round-robin. */
   readonly releases: readonly string[];
-  /** Null: auth is never on. */
+  /** Null if auth is never enabled. */
   readonly auth: AuthPlan | null;
 }
 
-/** How much of a plan a run takes; 1 is all of it. The shrinker halves them. */
+/** The fractions of a plan that a run uses, where 1 is the whole plan. The shrinker halves them. */
 export interface PlanShares {
   readonly duration?: number;
   readonly clients?: number;
-  /** Faults that are left out, by their place in the plan. */
+  /** Indexes of the faults to omit. */
   readonly withoutFaults?: ReadonlySet<number>;
 }
 
-/** Every range of two keys is a large read then, which takes many turns. */
+/** Settings that make even a two-key range a large read that takes many event-loop iterations. */
 export const tinyReads: Pick<Plan["settings"], "readSizes" | "jobSliceMs"> = {
   readSizes: {
     smallKeys: 1,
@@ -66,7 +66,7 @@ export const tinyReads: Pick<Plan["settings"], "readSizes" | "jobSliceMs"> = {
   jobSliceMs: 0,
 };
 
-/** A few entries reach every bound of what is on its way, so that members are overloaded all the time. */
+/** Flow limits that a few entries exceed, so that members are constantly overloaded. */
 const tinyFlow: Pick<Plan["settings"], "flowLimits"> = {
   flowLimits: {
     unappliedEntries: 20,
@@ -167,8 +167,8 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
     snapshotCutPermille: off() ? 0 : random.pick([100, 500]),
     disk,
     segmentBytes: random.pick([16_384, 65_536, 262_144]),
-    // Without pre-vote a member whose clock runs four times as fast keeps the others from
-    // elections.
+    // Without pre-vote, a member whose clock runs four times as fast prevents the others from
+    // completing an election.
     maxClockRate: isClockOff ? random.pick([1.01, 1.3, settings.preVote ? 2 : 1.3]) : 1,
     maxTimerDelayMs: isClockOff && !off() ? random.pick([5, 100, 1000, 10_000]) : 0,
     clientDelayMs: random.pick([0.1, 1, 10]),
@@ -186,7 +186,7 @@ export function makePlan(seed: number, durationMs = 6000): Plan {
   };
 }
 
-/** The part of a plan that a shrunk run takes. */
+/** Returns the part of a plan that a shrunk run uses. */
 export function takeShares(plan: Plan, shares: PlanShares): Plan {
   const durationMs = Math.max(500, Math.round(plan.durationMs * (shares.duration ?? 1)));
   const clientsCount = Math.max(1, Math.round(plan.clientsCount * (shares.clients ?? 1)));

@@ -1,4 +1,4 @@
-/** One fault of a plan: when, what, and the seed of all that it draws. */
+/** A planned fault: its time, its kind and the seed for its random choices. */
 
 import type { StormClass } from "./storm-plan.ts";
 
@@ -13,12 +13,12 @@ export const faultClasses = [
   "maintenance",
 ] as const;
 
-/** `version` and `auth` are planned apart, with the releases and the users. */
+/** `version` and `auth` faults are planned separately, along with the releases and the users. */
 export type FaultClass = (typeof faultClasses)[number] | "version" | "auth";
 
 export interface PlannedFault {
   readonly atMs: number;
   readonly kind: FaultClass | StormClass;
-  /** Seed of everything that the fault draws. */
+  /** Seed for all of the fault's random choices. */
   readonly seed: number;
 }

@@ -1,8 +1,8 @@
 /**
- * The operator who brings members from one release to the next and back, one at a time, as etcd's
- * guides say: up in any order; down only after a downgrade was enabled, and a member only once it
- * has lowered its own data and has ended in good order. Now and then he starts a member on a
- * release that is too old, which it has to refuse.
+ * The operator that performs rolling upgrades and downgrades, following etcd's guides. Members are
+ * upgraded in any order. A member is downgraded only after a downgrade was enabled, the member has
+ * lowered its storage version, and it has stopped gracefully. Occasionally the operator starts a
+ * member on a release that is too old, which must fail.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -19,13 +19,16 @@ import type { PlannedFault } from "./planned-fault.ts";
 export const NEW_RELEASE = "3.7.1";
 export const OLD_RELEASE = "3.6.5";
 const OLD_VERSION = "3.6.0";
-/** Between two looks at what is to be done next. */
+/** Interval between checks for the next step. */
 const LOOK_MS = 100;
-/** The next member is not touched before the last one serves again, or this long has passed. */
+/** Maximum time to wait for a restarted member to serve again before moving on to the next. */
 const WAIT_LIMIT_MS = 2000;
 const { ENABLE, CANCEL } = etcdserverpb.DowngradeAction;
 
-/** Releases of the founders in turn, and what the operator begins when; from the plan's seed. */
+/**
+ * Draws the releases of the initial members (assigned round-robin) and the times of the `version`
+ * faults.
+ */
 export function planReleases(
   random: SeededRandom,
   durationMs: number,
@@ -52,11 +55,13 @@ export class Releases {
   readonly #trace: Trace;
   readonly counts = { upgraded: 0, downgraded: 0, mistakes: 0 };
   #direction: "up" | "down" | "none" = "none";
-  /** The operator was told so, and has not tried to end it since. */
+  /**
+   * Whether the cluster confirmed the downgrade and the operator has not tried to cancel it since.
+   */
   #isDowngradeEnabled = false;
   #isAsking = false;
   #isPaused = false;
-  /** The member that is being replaced, with the life that is to end. */
+  /** The member being restarted, and the incarnation that must stop. */
   #current: { readonly member: SimulatedMember; readonly life: MemberIncarnation | null } | null =
     null;
   #currentSinceMs = 0;
@@ -73,7 +78,7 @@ export class Releases {
     this.#trace = options.trace;
   }
 
-  /** A fault of kind `version`. */
+  /** Injects a fault of kind `version`. */
   strike(random: SeededRandom): void {
     const form = random.below(6);
     if (form <= 1) this.#turn("up");
@@ -86,18 +91,18 @@ export class Releases {
     this.#look();
   }
 
-  /** Nothing new is begun until `finish`. */
+  /** Starts no new steps until `finish()` is called. */
   pause(): void {
     this.#isPaused = true;
   }
 
-  /** What was begun is brought to its end. */
+  /** Resumes and completes the upgrade or downgrade in progress. */
   finish(): void {
     this.#isPaused = false;
     if (this.#direction === "none") this.#turn("up");
   }
 
-  /** All members run one release, and have heard that the cluster has its version. */
+  /** Whether all members run the same release and have applied the matching cluster version. */
   get isSettled(): boolean {
     const present = this.#present();
     const release = present[0]?.release;
@@ -110,7 +115,7 @@ export class Releases {
     });
   }
 
-  /** For a run that does not settle. */
+  /** Describes the current state, for diagnosing a run that does not settle. */
   get stateText(): string {
     const members = this.#present().map(({ name, release, member }) => {
       const known = member?.store.members;
@@ -150,8 +155,8 @@ export class Releases {
   }
 
   #goUp(): void {
-    // Members may go up while a downgrade is enabled, but the cluster would not follow them. To
-    // cancel is answered as if it had succeeded, so the cluster's state has to tell.
+    // Members can be upgraded while a downgrade is enabled, but the cluster version would not
+    // follow. A cancel request always appears to succeed, so check the cluster's state instead.
     if (this.#seesDowngrade()) {
       this.#cancel();
       return;
@@ -172,7 +177,7 @@ export class Releases {
     const present = this.#present();
     const isDone = present.every(({ release }) => release === OLD_RELEASE);
     if (isDone) {
-      // The leader ends the downgrade by itself.
+      // The leader finishes the downgrade automatically.
       this.#isDowngradeEnabled = false;
       return;
     }
@@ -181,7 +186,7 @@ export class Releases {
       return;
     }
     if (this.#hasDowngradeEnded()) {
-      // Somebody with the later release was added since.
+      // A member with the newer release has been added since the downgrade finished.
       this.#isDowngradeEnabled = false;
       this.#direction = "up";
       return;
@@ -208,13 +213,13 @@ export class Releases {
       if (error === null || error.includes("downgrade job in progress")) {
         this.#isDowngradeEnabled = true;
       } else if (error.includes("invalid downgrade target")) {
-        // The cluster is not on the later version (yet): there is nothing to go back from.
+        // The cluster has not reached the newer version, so there is nothing to downgrade from.
         this.#direction = "up";
       }
     });
   }
 
-  /** From here on nobody gets the older release, whatever becomes of the request. */
+  /** Cancels the downgrade. No further member gets the older release, even if the request fails. */
   #cancel(): void {
     if (this.#direction === "down") this.#direction = "up";
     this.#isDowngradeEnabled = false;
@@ -258,7 +263,10 @@ export class Releases {
 
   // Mistakes ---------------------------------------------------------------------------------
 
-  /** A release below the cluster version, without a downgrade: the member has to refuse. */
+  /**
+   * Restarts a member on a release below the cluster version, without a downgrade. Its startup must
+   * fail.
+   */
   #mistake(random: SeededRandom): void {
     if (this.#current !== null || this.#direction === "down") return;
     const members = this.#present().filter(({ member }) => {

@@ -1,8 +1,8 @@
 /**
- * What an operator of etcd does with a member whose disk is gone or damaged: member remove, an
- * empty disk, member add for the same place, and a start as one who joins; one that was added as a
- * learner is promoted when it has caught up. The member comes back with a new id and never votes
- * under the old one. Steps are tried again until they have worked.
+ * Replaces a member whose disk is lost or corrupt, as an etcd operator would: remove the member,
+ * wipe its disk, add a member for the same host, and start it so that it joins the cluster. A
+ * member added as a learner is promoted once it has caught up. The replacement has a new ID and
+ * never votes under the old one. Each step is retried until it succeeds.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -11,7 +11,7 @@ import type { Scheduler } from "../world/scheduler.ts";
 import type { Administrator } from "./administrator.ts";
 
 const LOOK_MS = 100;
-/** Before a step is tried again. */
+/** Delay before a step is retried. */
 const WAIT_LIMIT_MS = 700;
 
 interface Replacement {
@@ -43,19 +43,20 @@ export class Replacements {
     this.#look();
   }
 
-  /** Nobody waits for a new disk. */
+  /** Whether no replacement is in progress. */
   get isIdle(): boolean {
     return this.#open.size === 0;
   }
 
-  /** From now on a damaged member stays what it is. */
+  /** Stops replacing corrupt members. */
   end(): void {
     this.#hasEnded = true;
   }
 
   /**
-   * Whether the cluster gets on without this member and those that are unwell already: the others
-   * are a majority, run, and agree on who is a member, and no removal is under way.
+   * Returns whether the cluster can tolerate losing `member` in addition to the members that are
+   * already unhealthy. The remaining voters must be a running majority that agrees on the
+   * membership, and no removal may be in progress.
    */
   canSpare(member: SimulatedMember): boolean {
     const { known, hasOpenRemovals } = this.#administrator;
@@ -63,7 +64,8 @@ export class Replacements {
     const voters = known.filter(({ isLearner }) => !isLearner).map(({ id }) => id);
     const unwell = new Set([...this.#unwell(), member].map(({ id }) => id));
     const lost = voters.filter((id) => unwell.has(id));
-    // A learner can still become a voter when its disk is gone: the leader hears of that too late.
+    // A learner that has lost its disk can still be promoted, because the leader finds out too
+    // late.
     const learners = known.filter(({ id, isLearner }) => isLearner && unwell.has(id));
     const lostCount = lost.length + learners.length;
     if (lostCount > Math.floor((voters.length + learners.length - 1) / 2)) return false;
@@ -76,7 +78,7 @@ export class Replacements {
     });
   }
 
-  /** The member's disk is lost; the operator sees to it after a while. */
+  /** Discards the member's disk and starts replacing the member after `delayMs`. */
   replace(member: SimulatedMember, delayMs: number): void {
     this.#cluster.retire(member);
     this.#open.add({
@@ -86,7 +88,10 @@ export class Replacements {
     });
   }
 
-  /** Members whose disk is damaged, whether anybody knows it or not, or that have none. */
+  /**
+   * Returns the members whose disk is lost or corrupt, whether or not the corruption has been
+   * detected.
+   */
   #unwell(): SimulatedMember[] {
     const damaged = this.#cluster.members.filter(
       ({ disk, isRemoved }) => !isRemoved && disk.damage.isAny,
@@ -114,7 +119,7 @@ export class Replacements {
     replacement.nextMs = this.#scheduler.nowMs + WAIT_LIMIT_MS;
     const next = this.#cluster.members.find((one) => one.host === host && !one.isRemoved);
     if (next !== undefined) {
-      // Refused until it has caught up.
+      // Promotion is rejected until the learner has caught up.
       if (this.#administrator.known.some((one) => one.id === next.id && one.isLearner)) {
         this.#administrator.promoteLearners();
         return;

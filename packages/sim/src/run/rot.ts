@@ -1,11 +1,11 @@
 /**
- * Damage to what a member has long since written: bit rot (a bit, a byte, a sector or a page),
- * writes that went to the wrong place, and sectors that cannot be read any more. It strikes the
- * log, snapshot files and records of the store, of a member that runs or not.
+ * Corrupts data that a member wrote earlier, with bit rot (a bit, byte, sector or page),
+ * misdirected writes and unreadable sectors. It affects the WAL, snapshot files and store records,
+ * whether or not the member is running.
  *
- * Two kinds of damage look exactly like a write that a power loss tore, to any reader of etcd's
- * log, and are therefore not made: a sector of zeros in the last segment, and a changed byte in the
- * very last record.
+ * Two kinds of corruption are never injected, because no reader of etcd's WAL format can
+ * distinguish them from a torn write: a zeroed sector in the last segment, and a changed byte in
+ * the last record.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -17,7 +17,9 @@ const SECTOR_BYTES = 512;
 const PAGE_BYTES = 4096;
 const EVERYTHING = { start: new Uint8Array(0), end: null };
 
-/** Damages something on the member's disk; returns what, or null where there is nothing yet. */
+/**
+ * Corrupts something on the member's disk. Returns a description, or null if there is no data yet.
+ */
 export function rot(member: SimulatedMember, random: SeededRandom): string | null {
   if (random.chance(1, 3)) return rotRecord(member, random);
   const path = pickFile(member, random);
@@ -26,7 +28,7 @@ export function rot(member: SimulatedMember, random: SeededRandom): string | nul
   const content = files.peek(path)!;
   const records = path.endsWith(".wal") ? recordsOf(content) : [];
   const last = records[records.length - 1]?.from || content.length;
-  // Most of a segment is still empty: damage there matters less.
+  // Most of a segment is still empty, and corruption there matters less.
   const offset = random.below(random.chance(4, 5) ? last : content.length);
   const form = random.below(6);
   if (form === 0) {
@@ -36,7 +38,7 @@ export function rot(member: SimulatedMember, random: SeededRandom): string | nul
   }
   damage.changed(path);
   if (form === 1 && records.length > 3) {
-    // A record of another place, whole, in the place of one of the same length.
+    // Misdirected write: overwrite a record with another complete record of the same length.
     const target = records[random.below(records.length - 1)]!;
     const others = records.filter(({ from, to }) => to - from === target.to - target.from);
     const source = random.pick(others);
@@ -70,7 +72,10 @@ function pickFile(member: SimulatedMember, random: SeededRandom): string | null 
   return paths.length === 0 ? null : random.pick(paths);
 }
 
-/** Frames of a segment: 8 bytes with the length (56 bits) and the padding, then both. */
+/**
+ * Returns the frames of a segment. Each has an 8-byte header with the length (56 bits) and padding
+ * size, followed by the data and padding.
+ */
 function recordsOf(content: Uint8Array): { readonly from: number; readonly to: number }[] {
   const records: { from: number; to: number }[] = [];
   const view = new DataView(content.buffer, content.byteOffset, content.length);
@@ -93,7 +98,10 @@ function overwrite(member: SimulatedMember, path: string, offset: number, bytes:
   }
 }
 
-/** A record of the store: changed, the one of another place, or on a page that cannot be read. */
+/**
+ * Corrupts a store record by changing it, replacing it with another record, or making its page
+ * unreadable.
+ */
 function rotRecord(member: SimulatedMember, random: SeededRandom): string | null {
   const { content, disk } = member;
   const bucket = random.pick(["key", "key", "key", "lease", "members", "meta"] as const);

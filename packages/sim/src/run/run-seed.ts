@@ -1,6 +1,6 @@
 /**
- * One seed from beginning to end: faults and clients, then progress of a healed majority (P12),
- * then agreement of all, then every checker on the recorded history. docs/spec/reliability.md 3 to
+ * Runs one seed: clients under faults, then progress of a healed majority (P12), then agreement of
+ * all members, and finally every checker on the recorded history. See docs/spec/reliability.md 3 to
  * 5.
  */
 
@@ -29,17 +29,17 @@ import { Replacements } from "./replacements.ts";
 import { rot } from "./rot.ts";
 import { costsMembers } from "./storm-plan.ts";
 
-/** Between two looks for members that are down without a reason. */
+/** Interval between checks for members that are down and should be restarted. */
 const SUPERVISION_MS = 150;
-/** Of true time in which everybody has to agree in the end. */
+/** Time limit, in true time, for all members to reach agreement at the end of a run. */
 const AGREEMENT_MS = 60_000;
-/** Clients go on for so long at most, while the operator replaces members. */
+/** Maximum time that clients keep running while the operator replaces members. */
 const REPLACEMENT_MS = 10_000;
-/** Watches get that long for what they are still owed. */
+/** Time allowed for watches to receive their outstanding events. */
 const DELIVERY_MS = 1500;
 /**
- * Beside ten election timeouts: a member that starts serves when it has published itself, which it
- * tries again only after its request timeout.
+ * Time allowed for progress in addition to the election timeouts. A starting member serves only
+ * after it has published its attributes, and it retries that only after its request timeout.
  */
 const PROGRESS_SLACK_MS = 9000;
 const PROBE_TIMEOUT_MS = 1000;
@@ -57,7 +57,7 @@ export interface RunResult {
   readonly figures: { readonly [name: string]: number };
   readonly faults: { readonly [kind: string]: number | undefined };
   readonly crashPoints: ReadonlyMap<string, number>;
-  /** True time that the run covered. */
+  /** Duration of the run, in true time. */
   readonly simulatedMs: number;
 }
 
@@ -72,7 +72,7 @@ export async function runSeed(plan: Plan, options: RunOptions = {}): Promise<Run
   try {
     const run = new Run(plan, options);
     const result = await run.whole();
-    // Rejections that nobody handles are told after the microtasks.
+    // Unhandled rejections are reported after the microtask queue drains.
     await new Promise((resolve) => setImmediate(resolve));
     const unhandled = rejections.map((text) => `a promise was rejected unheard: ${text}`);
     return { ...result, violations: [...result.violations, ...unhandled] };
@@ -94,16 +94,16 @@ class Run {
   readonly #releases: Releases;
   readonly #versions: ClusterVersions;
   readonly #auth: AuthOperator;
-  /** Null where auth is never on. */
+  /** Null if auth is never enabled. */
   readonly #authStates: AuthStates | null;
   readonly #recorder = new HistoryRecorder();
   readonly #clients: SimulatedClient[] = [];
   readonly #invariants = new RaftInvariants();
   readonly #applied: AppliedLog;
   readonly #violations: string[] = [];
-  /** Members that clients may use; all of them in the first phase. */
+  /** Members that clients may use. Null means all members, as in the fault phase. */
   #usable: ReadonlySet<SimulatedMember> | null = null;
-  /** What a reopened store must be equal to, by name. */
+  /** The revision and hash that each reopened store must have, by member name. */
   #expected: Map<string, { readonly revision: number; readonly hash: number }> | null = null;
   #isOver = false;
 
@@ -139,7 +139,7 @@ class Run {
         rate: drawRate(clock, plan.maxClockRate),
         monotonicStartMs: clock.below(1_000_000),
       }),
-      // A late timer is a fault: none outlasts the first phase.
+      // A late timer is a fault, so no delay extends past the fault phase.
       timerDelayMs: () =>
         plan.maxTimerDelayMs > 0 && timers.below(1000) === 0
           ? Math.min(
@@ -228,7 +228,7 @@ class Run {
     if (this.#hasReleases) this.#releases.begin();
     if (plan.auth !== null) {
       this.#auth.begin(plan.clientsCount, plan.auth, new SeededRandom(plan.seed + 1));
-      // Whoever comes before that is done works without auth.
+      // Clients that start before the setup finishes run without auth.
       const untilMs = plan.auth.isOnFromStart ? plan.durationMs / 2 : 0;
       await this.#until(untilMs, () => this.#auth.isIdle);
     }
@@ -242,7 +242,7 @@ class Run {
     return this.#judge();
   }
 
-  /** Members of several releases, now or later. */
+  /** Whether members run different releases at any point in the run. */
   get #hasReleases(): boolean {
     const { faults, releases } = this.#plan;
     return releases.length > 1 || faults.some(({ kind }) => kind === "version");
@@ -250,12 +250,15 @@ class Run {
 
   // Phases -----------------------------------------------------------------------------------
 
-  /** A random majority is healed; everybody else stays as they are. */
+  /**
+   * Heals a random majority and requires it to make progress. The other members are left as they
+   * are.
+   */
   async #requireProgress(): Promise<void> {
     const { settings, maxClockRate, faults } = this.#plan;
     const random = new SeededRandom(this.#plan.seed + 77);
     const present = this.#cluster.members.filter(({ isRemoved }) => !isRemoved);
-    // Where the membership may be about to change, a majority of which one is not known.
+    // If the membership may change, it is unknown which members form a majority, so heal them all.
     const isWholeHealed =
       faults.some(({ kind }) => kind === "membership" || costsMembers(kind)) || random.chance(1, 3);
     const shuffled = [...present].sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -347,7 +350,7 @@ class Run {
             state.isDone = true;
             this.#note("the probe's write succeeded");
           }, null),
-        // A write beyond the quota is refused for good: reading shows progress as well.
+        // A write over the quota is rejected permanently, but that response also shows progress.
         failed: (error) =>
           end(() => {
             credentials?.refused(error.message);
@@ -359,13 +362,16 @@ class Run {
     );
   }
 
-  /** Everything is healed; requests end, everybody applies the same, watches get what is theirs. */
+  /**
+   * Heals everything, then waits until requests finish, all members apply the same entries and
+   * watches receive their events.
+   */
   async #requireAgreement(): Promise<void> {
     this.#usable = null;
     this.#network.healAll();
     for (const member of this.#cluster.members) if (!member.isRemoved) this.#heal(member);
     this.#note("everything is healed");
-    // Members that were replaced catch up under load.
+    // Replaced members catch up under load.
     const patienceMs = this.#scheduler.nowMs + REPLACEMENT_MS;
     await this.#until(patienceMs, () => this.#replacements.isIdle);
     for (const client of this.#clients) client.stop();
@@ -394,7 +400,7 @@ class Run {
     if (this.#isOver) return;
     await this.#until(this.#scheduler.nowMs + AGREEMENT_MS, () => this.#isAgreed());
     this.#deliveredThrough = revision;
-    // Whoever cannot read all of its store is replaced, and the others are asked again.
+    // Replace any member that cannot read its whole store, then compare again.
     while (!this.#isOver && !this.#compareStores()) {
       const untilMs = this.#scheduler.nowMs + AGREEMENT_MS;
       await this.#simulate(this.#scheduler.nowMs + 2 * SUPERVISION_MS);
@@ -403,14 +409,15 @@ class Run {
     }
   }
 
-  /** Hashes every store; false where one is damaged. */
+  /** Hashes every store. Returns false if a store is corrupt. */
   #compareStores(): boolean {
     const expected = new Map<string, { readonly revision: number; readonly hash: number }>();
     for (const one of this.#present()) {
       const { store } = one.member!;
       this.#authStates?.compare(one.name, store);
       try {
-        // By its number, the revision of a compaction gives a hash that a restart forgets.
+        // Pass 0, because naming the compaction revision explicitly yields a hash that does not
+        // survive a restart.
         const { hash, compactRevision, hashRevision } = finish(store.hashKv(0));
         this.#recorder.hash({ member: one.name, revision: hashRevision, compactRevision, hash });
         expected.set(one.name, { revision: store.revision, hash });
@@ -424,7 +431,7 @@ class Run {
   }
   #deliveredThrough: number | null = null;
 
-  /** Ends every member in good order; what it opens afterwards is what it had. */
+  /** Stops every member gracefully and checks that it reopens the same store. */
   async #reopenAll(): Promise<void> {
     const members = this.#present();
     this.#isReopening = true;
@@ -442,14 +449,18 @@ class Run {
     const reopened = new Set<SimulatedMember>();
     this.#onReopened = (member) => reopened.add(member);
     for (const member of members) this.#cluster.start(member);
-    // With a damaged disk it may refuse instead, naming the place; whether it did is judged there.
+    // A member with a corrupt disk may instead fail with an error that names the location. That
+    // error is validated when the member fails.
     const isSettled = (): boolean =>
       members.every((member) => reopened.has(member) || member.disk.damage.hasShown);
     await this.#until(this.#scheduler.nowMs + 20_000, isSettled);
     if (!this.#isOver && !isSettled()) this.#violate("a member did not reopen");
   }
 
-  /** The safe halt: nobody is there to replace them, however many are damaged. */
+  /**
+   * Corrupts random members to test that they halt safely. Any number may be corrupted, and none is
+   * replaced.
+   */
   #rotSome(members: readonly SimulatedMember[]): void {
     const random = new SeededRandom(this.#plan.seed + 0x407);
     if (random.chance(1, 2)) return;
@@ -524,7 +535,7 @@ class Run {
     this.#versions.follow(member, store);
     this.#authStates?.follow(member.name, store);
     const expected = this.#expected?.get(member.name);
-    // A member that met damage when it stopped has not written all that it had.
+    // A member that hit corruption during shutdown has not flushed all of its data.
     if (!this.#isReopening || expected === undefined || member.disk.damage.hasShown) return;
     const { hash } = finish(store.hashKv(expected.revision));
     if (store.revision < expected.revision || hash !== expected.hash) {
@@ -533,7 +544,7 @@ class Run {
     this.#onReopened(member);
   }
 
-  /** Members that are down come back, as if something watched over them. */
+  /** Restarts members that are down, as a process supervisor would. */
   #supervise(): void {
     this.#scheduler.after(SUPERVISION_MS, () => {
       this.#supervise();

@@ -1,6 +1,6 @@
 /**
- * Runs many seeds on a thread of its own. The runner of Node's tests looks at every promise that is
- * made on the thread of the tests; the simulator makes millions, and takes a third longer there.
+ * Runs many seeds on a worker thread. Node's test runner tracks every promise created on the test
+ * thread. The simulator creates millions, so it takes a third longer there.
  */
 
 import { once } from "node:events";
@@ -10,23 +10,23 @@ import { makePlan } from "./plan.ts";
 import { runSeed } from "./run-seed.ts";
 
 export interface SeedsOptions {
-  /** From 1 to this one. */
+  /** Seeds 1 to `lastSeed` are run. */
   readonly lastSeed: number;
   readonly durationMs: number;
-  /** Each seed with such a number runs again, and has to run the same way. */
+  /** Seeds that are multiples of this number run twice and must produce the same trace. */
   readonly twiceEvery: number;
 }
 
 export interface SeedsResult {
   readonly failures: readonly string[];
   readonly simulatedMs: number;
-  /** Requests that were answered. */
+  /** The number of requests that received a response. */
   readonly operations: number;
 }
 
 const ownPath = fileURLToPath(import.meta.url);
 
-/** Rejects with what the thread throws. */
+/** Runs the seeds on a worker thread. Rejects if the thread throws. */
 export async function runSeeds(options: SeedsOptions): Promise<SeedsResult> {
   const thread = new Worker(ownPath, { workerData: options });
   const [result] = (await once(thread, "message")) as [SeedsResult];

@@ -4,7 +4,7 @@ import { plantedBugs } from "../planted/planted-bugs.ts";
 import { makePlan } from "./plan.ts";
 import { shrink } from "./shrink.ts";
 
-test("shrink() takes away faults, clients and time that a failure does not need", async () => {
+test("shrink() removes the faults, clients and time that a failure does not need", async () => {
   const bug = plantedBugs.find(({ name }) => name === "doubled event")!;
   const plan = { ...bug.shape(makePlan(1)), durationMs: 2000 };
   const restore = bug.plant();

@@ -1,6 +1,6 @@
 /**
- * Makes a failing run smaller: fewer faults, fewer clients, less time, as long as it still fails in
- * any way. Halves first, then single faults.
+ * Shrinks a failing run to fewer faults, fewer clients and a shorter duration, as long as it still
+ * fails in any way. Tries halving first, then removing single faults.
  */
 
 import { type Plan, takeShares } from "./plan.ts";
@@ -14,7 +14,7 @@ export interface Shrunk {
   readonly faultsLeft: number;
 }
 
-/** Null if the whole plan does not fail. */
+/** Shrinks a failing plan. Returns null if the full plan does not fail. */
 export async function shrink(plan: Plan, report: (line: string) => void): Promise<Shrunk | null> {
   let withoutFaults = new Set<number>();
   let durationShare = 1;

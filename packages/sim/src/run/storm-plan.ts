@@ -1,6 +1,6 @@
 /**
- * The storms of a seed: faults that take a member's disk, space or memory from it. They are drawn
- * apart from the other faults, so that neither list changes the meaning of the other.
+ * Plans a seed's storms: faults that deprive a member of its disk, disk space or memory. They are
+ * drawn separately from the other faults, so that changing one list does not affect the other.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -30,7 +30,7 @@ export function drawStorms(seed: number, durationMs: number): PlannedStorm[] {
   }));
 }
 
-/** Whether members may be replaced because of it. */
+/** Returns whether a fault of this kind can cause members to be replaced. */
 export function costsMembers(kind: string): boolean {
   return kind === "damage" || kind === "wipe";
 }

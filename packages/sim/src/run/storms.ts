@@ -1,7 +1,7 @@
 /**
- * What storms do to a member: damage to its disk, the loss of all of it, no space, no memory, and
- * lag that ends in two snapshots close to each other. Damage and loss strike only where the others
- * are a majority that agrees on who is a member, as reliability's fault model has it.
+ * Injects storms: disk corruption, disk loss, a full disk, out-of-memory kills, and lag that causes
+ * two snapshots in quick succession. As the reliability fault model requires, corruption and disk
+ * loss are injected only if the other members are a majority that agrees on the membership.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -15,7 +15,7 @@ export interface StormsOptions {
   readonly cluster: SimulatedCluster;
   readonly network: Network;
   readonly replacements: Replacements;
-  /** Runs it later, unless the faults have ended by then. */
+  /** Runs `action` after `delayMs`, unless the fault phase is over by then. */
   readonly after: (delayMs: number, action: () => void) => void;
   readonly note: (line: string) => void;
 }
@@ -40,7 +40,7 @@ export class Storms {
     else this.#lag(victim, random);
   }
 
-  /** Space is freed, and memory is there again. Damage stays. */
+  /** Restores disk space and memory. Corruption remains. */
   end(): void {
     for (const member of this.#options.cluster.members) {
       member.disk.isFull = false;
@@ -62,7 +62,7 @@ export class Storms {
       const what = rot(victim, random);
       if (what !== null) note(`${victim.name}'s disk: ${what}`);
     }
-    // Files are read when a member starts, and only then.
+    // Files are read only at startup.
     if (random.chance(2, 3)) after(random.below(500), () => cluster.crash(victim, "exit"));
   }
 
@@ -85,13 +85,15 @@ export class Storms {
     }
   }
 
-  /** Killed for its memory in the middle of whatever it does, once or at each start. */
+  /**
+   * Simulates an out-of-memory kill at an arbitrary point, once or on several successive starts.
+   */
   #starve(victim: SimulatedMember, random: SeededRandom): void {
     const { cluster, after, note } = this.#options;
     const most = random.pick([20, 300, 4000]);
     let livesLeft = random.pick([1, 1, 3, 6]);
     note(`${victim.name} has no memory for ${livesLeft} lives`);
-    // It swaps or collects garbage before it dies.
+    // Simulate swapping or heavy GC before the kill.
     if (random.chance(1, 3)) {
       cluster.slow(victim, random.pick([1, 10]));
       after(500, () => cluster.slow(victim, 0));
@@ -103,7 +105,10 @@ export class Storms {
     });
   }
 
-  /** Cut off until its entries are gone, heard for a moment, and cut off again. */
+  /**
+   * Partitions a member until the entries it needs are compacted, reconnects it briefly, and
+   * partitions it again.
+   */
   #lag(victim: SimulatedMember, random: SeededRandom): void {
     const { cluster, network, after, note } = this.#options;
     const others = cluster.members.filter((one) => one !== victim && !one.isRemoved);

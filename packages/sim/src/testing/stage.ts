@@ -1,4 +1,7 @@
-/** A cluster on a calm network, for tests that tell a story of their own. Nobody is started yet. */
+/**
+ * Creates a cluster on a fault-free network, for tests with a scripted scenario. No member is
+ * started.
+ */
 
 import { SeededRandom } from "@kvorum/base";
 import { SimulatedCluster } from "../cluster/cluster.ts";

@@ -1,22 +1,22 @@
 /**
- * What has gone bad on a member's disk while it believed its bytes to be safe: changed bytes in
- * files, sectors that cannot be read until they are written again, records of the store that are
- * not what was written, and commits of it that never reached the disk. It also judges: a member may end because of damage, but only if its
- * error is one of the storage's and says where.
+ * Tracks the corruption of data that a member considers durable: changed bytes in files, sectors
+ * that are unreadable until rewritten, altered store records, and store commits that never reached
+ * the disk. It also validates failures: corruption may stop a member only with a storage error that
+ * names the location.
  *
- * Records of the store are kept as production's engine keeps them, content and checksum, and are
- * judged by production's check on each read. The engine maps its file into memory: a page that
- * cannot be read kills the process without an error.
+ * Store records are kept as in production, with content and checksum, and the production check
+ * verifies them on each read. LMDB memory-maps its file, so an unreadable page kills the process
+ * without an error.
  */
 
 import { CorruptionError } from "@kvorum/base";
 import { type BucketName, StorageError } from "@kvorum/storage";
 import { checkedContent } from "@kvorum/storage/testing";
 
-/** What errors call the store's file. */
+/** The name of the store's file in error messages. */
 export const STORE_FILE = "the store";
 
-/** Where the store as a whole does not fit the log, errors name its directory. */
+/** The directory that errors name if the store as a whole is inconsistent with the WAL. */
 const STORE_DIRECTORY = "/data/member/snap";
 
 interface BadRange {
@@ -26,15 +26,18 @@ interface BadRange {
 }
 
 export class DiskDamage {
-  /** The member met it: an error said so, or it died of it. */
+  /** Whether the member has hit the corruption, either reporting an error or crashing. */
   hasShown = false;
-  /** Until the next crash the store's writes are confirmed and do not reach the disk. */
+  /** If true, the store's writes are acknowledged but not persisted, until the next crash. */
   losesStoreWrites = false;
-  /** A crash has taken back what was confirmed. */
+  /** Whether a crash has lost acknowledged store writes. */
   hasLostStoreWrites = false;
   readonly #files = new Set<string>();
   readonly #unreadable: BadRange[] = [];
-  /** By what the engine believes to hold: what the disk has in its place, or null: unreadable. */
+  /**
+   * Maps the value that the engine wrote to the bytes now on disk, or to null if they are
+   * unreadable.
+   */
   readonly #records = new Map<Uint8Array, Uint8Array | null>();
 
   get isAny(): boolean {
@@ -42,24 +45,24 @@ export class DiskDamage {
     return count > 0 || this.losesStoreWrites || this.hasLostStoreWrites;
   }
 
-  /** Bytes of a file were changed. */
+  /** Records that bytes of a file were corrupted. */
   changed(path: string): void {
     this.#files.add(path);
   }
 
-  /** Reads of these bytes fail until they are written. */
+  /** Makes reads of this byte range fail until it is rewritten. */
   makeUnreadable(path: string, from: number, to: number): void {
     this.#unreadable.push({ path, from, to });
   }
 
-  /** @param stored - content and checksum; null: its page cannot be read. */
+  /** @param stored - the content and checksum, or null if the record's page is unreadable. */
   replaceRecord(value: Uint8Array, stored: Uint8Array | null): void {
     this.#records.set(value, stored);
   }
 
   // Files ------------------------------------------------------------------------------------
 
-  /** @throws StorageError where a sector of the range cannot be read. */
+  /** @throws StorageError if a sector in the range is unreadable. */
   checkRead(path: string, offset: number, length: number): void {
     const end = offset + length;
     if (!this.#unreadable.some((bad) => bad.path === path && bad.from < end && offset < bad.to)) {
@@ -69,7 +72,7 @@ export class DiskDamage {
     throw new StorageError("read-failed", { action: "read", path, systemCode: "EIO" });
   }
 
-  /** The disk puts a good sector in the place of a bad one that is written. */
+  /** Clears the bad sectors in a written range, because disks remap them on write. */
   written(path: string, offset: number, length: number): void {
     this.#forget((bad) => bad.path === path && bad.from < offset + length && offset < bad.to);
   }
@@ -96,8 +99,8 @@ export class DiskDamage {
   }
 
   /**
-   * The value as a read of the engine gives it; null where the page cannot be read.
-   * @throws CorruptionError as production's engine does.
+   * Returns the value as the engine would read it, or null if its page is unreadable.
+   * @throws CorruptionError as the production engine does.
    */
   read(bucket: BucketName, key: Uint8Array, value: Uint8Array): Uint8Array | null {
     const stored = this.#records.get(value);
@@ -109,14 +112,14 @@ export class DiskDamage {
     return this.check(bucket, key, stored);
   }
 
-  /** A method of its own, for a planted bug. */
+  /** Verifies a record's checksum. A separate method so that a planted bug can patch it. */
   check(bucket: BucketName, key: Uint8Array, stored: Uint8Array): Uint8Array {
     return checkedContent(STORE_FILE, bucket, key, stored);
   }
 
-  // Judgement --------------------------------------------------------------------------------
+  // Validation -------------------------------------------------------------------------------
 
-  /** Whether a member may end with this error because of the damage. */
+  /** Returns whether the injected corruption justifies a member failing with `error`. */
   explains(error: unknown): boolean {
     if (!this.isAny && !this.hasShown) return false;
     for (let at = error; at instanceof Error; at = at.cause) {
@@ -129,7 +132,7 @@ export class DiskDamage {
     return false;
   }
 
-  /** It says where: file and offset, or the record of the store. */
+  /** Returns whether the error names a location: a file and offset, or a store record. */
   #isPlaced({ file, offset }: CorruptionError): boolean {
     if (file === STORE_DIRECTORY) return this.hasLostStoreWrites;
     return file === STORE_FILE ? this.hasRecords : this.#files.size > 0 && offset >= 0;

@@ -1,10 +1,11 @@
 /**
- * The disk of one member, which outlives its processes: files with a page cache underneath that a
- * power loss can empty sector by sector (`SimulatedDisk` of storage), and the store's commits.
+ * The disk of one member, which outlives its processes. It holds the store's commits, and files
+ * with a page cache from which a power loss can drop individual sectors (`SimulatedDisk` in the
+ * storage package).
  *
- * A process reaches it through a file system of its own that dies with it: a dead process writes
- * nothing more. Syncs take simulated time, on the thread or beside it, and every operation is a
- * crash point before and after.
+ * Each process accesses the disk through its own file system object, so a dead process cannot
+ * write. Syncs, blocking or asynchronous, take simulated time. There is a crash point before and
+ * after every operation.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -19,12 +20,12 @@ import { DiskDamage } from "./disk-corruption.ts";
 import { type Process, SimulatedCrash } from "./process.ts";
 
 export interface DiskSettings {
-  /** Of a sync, in milliseconds of true time. */
+  /** Mean duration of a sync, in milliseconds of true time. */
   readonly meanSyncMs: number;
-  /** One sync in so many takes `slowSyncMs`; 0 for none. */
+  /** One in this many syncs takes `slowSyncMs`. Zero disables slow syncs. */
   readonly slowSyncEvery: number;
   readonly slowSyncMs: number;
-  /** From the visible commit of the store to the durable one. */
+  /** Mean time from a store commit becoming visible until it is durable. */
   readonly meanCommitMs: number;
 }
 
@@ -35,34 +36,34 @@ export const calmDisk: DiskSettings = {
   meanCommitMs: 2,
 };
 
-/** A fault to come: the next operation of this kind on such a file fails. */
+/** A pending fault. The next matching operation on a matching file fails. */
 export interface ArmedFault {
   readonly operation: DiskOperation;
-  /** A part of the path, such as `.wal`. */
+  /** A substring of the path, such as `.wal`. */
   readonly path: string;
   readonly fault: InjectedFault;
 }
 
-/** Such as `before sync .wal`; `null` lets it pass. */
+/** Returns whether to crash at a point, such as `before sync .wal`. */
 export type CrashPoints = (point: string) => boolean;
 
-/** `power`: what was not synced survives by chance. `exit`: the page cache stays. */
+/** With `power`, unsynced data survives at random. With `exit`, the page cache is preserved. */
 export type CrashKind = "power" | "exit";
 
 export class MemberDisk {
   settings: DiskSettings = calmDisk;
   readonly files: SimulatedDisk;
   readonly armed: ArmedFault[] = [];
-  /** Faults that struck. */
+  /** The number of injected faults that have triggered. */
   faultsCount = 0;
   /** Every write fails until space is freed. */
   isFull = false;
   readonly damage = new DiskDamage();
-  /** How often each point was passed. */
+  /** How often each crash point was reached. */
   readonly pointsPassed = new Map<string, number>();
-  /** True to crash the process there. */
+  /** Returns true to crash the process at the given point. */
   crashAt: CrashPoints = () => false;
-  /** Called when a crash point strikes, before the seam throws. */
+  /** Called when a crash point triggers, before the operation throws. */
   onCrashPoint: (point: string) => void = () => {};
   readonly random: SeededRandom;
   #process: Process | null = null;
@@ -75,19 +76,19 @@ export class MemberDisk {
     });
   }
 
-  /** A process starts on this disk. */
+  /** Returns the file system for a new process on this disk. */
   fileSystem(process: Process): FileSystem {
     this.#process = process;
     return new ProcessFileSystem(this, this.files.fileSystem(), process);
   }
 
-  /** The process, already killed, left things like this. */
+  /** Applies the effects of a crash to the disk. The process must already be killed. */
   crash(kind: CrashKind): void {
     this.#process = null;
     this.armed.length = 0;
     if (kind === "exit") this.files.processExit();
     else {
-      // Some disks keep nearly everything, some nearly nothing.
+      // Vary the surviving share of unsynced data, from none to all.
       const kept = this.random.pick([0, 10, 50, 90, 100]);
       this.files.powerLossAtRandom(this.random, { kept, of: 100 });
     }
@@ -105,7 +106,7 @@ export class MemberDisk {
     return this.settings.meanCommitMs * (0.2 + (1.6 * this.random.below(1000)) / 1000);
   }
 
-  /** @internal A crash point of this process. */
+  /** @internal Passes a crash point, at which `process` may crash. */
   point(process: Process, point: string): void {
     process.assertAlive();
     this.pointsPassed.set(point, (this.pointsPassed.get(point) ?? 0) + 1);
@@ -142,7 +143,7 @@ export class MemberDisk {
 
 const needsSpace: ReadonlySet<DiskOperation> = new Set(["create", "makeDirectory", "write"]);
 
-/** The kind of a file, for the names of crash points. */
+/** Returns the kind of a file, for use in crash point names. */
 function kindOf(path: string): string {
   const name = path.slice(path.lastIndexOf("/") + 1);
   if (name.startsWith("tmp-")) return name.slice(0, name.lastIndexOf("-"));
@@ -150,7 +151,7 @@ function kindOf(path: string): string {
   return dot < 0 ? name : name.slice(dot);
 }
 
-/** What a process sees of its disk; it knows its process's time. */
+/** A process's view of its disk, which also exposes the process's time. */
 export class ProcessFileSystem implements FileSystem {
   readonly #disk: MemberDisk;
   readonly #files: SimulatedFileSystem;
@@ -292,13 +293,13 @@ export class ProcessFile implements OpenFile {
     });
   }
 
-  /** Syncs some time from now, and nobody waits for it: for planted bugs. */
+  /** Syncs after `delayMs` without waiting for completion. Used by planted bugs. */
   syncLater(delayMs: number): void {
     this.#process.complete(delayMs, () => {
       try {
         this.#file.syncAsync(() => {});
       } catch (error) {
-        // Closed by now: nobody will ever know.
+        // Ignore the error if the file has been closed.
         if (!(error instanceof StorageError)) throw error;
       }
     });
@@ -314,7 +315,7 @@ export class ProcessFile implements OpenFile {
   }
 
   close(): void {
-    // The crash has closed the files of a dead process.
+    // A crash has already closed the files of a dead process.
     if (this.#process.isAlive) this.#file.close();
   }
 

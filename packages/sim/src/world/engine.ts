@@ -1,7 +1,7 @@
 /**
- * The store's engine in simulated memory. A commit is visible at once and durable some time later,
- * in order; a crash takes whole commits back, from the newest on, never one that was durable. The
- * content of a snapshot takes the store's place some time after it was asked for.
+ * A simulated in-memory storage engine. Commits are visible immediately and become durable later,
+ * in order. A crash rolls back whole commits, newest first, but never a durable one. Replacing the
+ * store with a snapshot completes after a delay.
  */
 
 import type {
@@ -22,23 +22,23 @@ import type { CrashKind, MemberDisk } from "./disk.ts";
 import { STORE_FILE } from "./disk-corruption.ts";
 import { type Process, SimulatedCrash } from "./process.ts";
 
-/** What of the store is on a member's disk, across its lives. */
+/** The store's on-disk content, which persists across the member's incarnations. */
 export class StoredContent {
   #backend = new MemoryBackend({ durability: "manual" });
   readonly #disk: MemberDisk;
-  /** The next commit fails with this; the engine has ended then. */
+  /** If set, the next commit fails with this code, and the engine becomes unusable. */
   commitFault: StorageErrorCode | null = null;
 
   constructor(disk: MemberDisk) {
     this.#disk = disk;
   }
 
-  /** What is visible now. */
+  /** The backend with the currently visible content. */
   get backend(): MemoryBackend {
     return this.#backend;
   }
 
-  /** The process is gone: any number of the commits that were not durable survive. */
+  /** Simulates a crash, in which a random number of the non-durable commits survive. */
   crash(_kind: CrashKind): void {
     this.commitFault = null;
     const { damage, random } = this.#disk;
@@ -49,12 +49,12 @@ export class StoredContent {
     this.#backend = this.#backend.crash({ surviving });
   }
 
-  /** After an end in good order nothing is lost. */
+  /** Reopens the store after a graceful shutdown, keeping all commits. */
   reopen(): void {
     this.#backend = this.#backend.crash({ surviving: this.#backend.volatileCommits });
   }
 
-  /** Takes a built store in place of the one that is there; no process has it open. */
+  /** Replaces the store with a newly built one. No process may have the store open. */
   install(built: MemoryBackend): void {
     this.#backend = built.crash({ surviving: built.volatileCommits });
   }
@@ -95,15 +95,18 @@ export class ProcessBackend implements Backend {
   readonly #disk: MemberDisk;
   readonly #process: Process;
   readonly #onFailure: (error: unknown) => void;
-  /** Commits so far, and those of them that are durable, by number. */
+  /** The number of commits so far, and the number that are durable. */
   #visible = 0;
   #durable = 0;
-  /** Of the open batch, of the last commit, and of what a disk that loses writes confirmed. */
+  /**
+   * The applied index of the open batch, of the last commit, and of the last commit acknowledged by
+   * a disk that loses writes.
+   */
   #appliedIndex = 0;
   #committedIndex = 0;
   #claimedIndex = 0;
   #isSyncing = false;
-  /** Commits wait; one was asked for meanwhile. */
+  /** Whether commits are on hold, and whether one was requested during the hold. */
   #isHeld = false;
   #isGivenUp = false;
   #isCommitWanted = false;
@@ -133,7 +136,7 @@ export class ProcessBackend implements Backend {
     return this.#inner.pendingOperations;
   }
   get pendingBytes(): number {
-    // What a lying disk has confirmed waits for nothing, as far as the engine knows.
+    // The engine does not count writes that the disk has falsely acknowledged as pending.
     const isConfirmed = this.#disk.damage.losesStoreWrites && this.#visible === this.#durable;
     return isConfirmed ? 0 : this.#inner.pendingBytes;
   }
@@ -235,7 +238,7 @@ export class ProcessBackend implements Backend {
         this.#durable = this.#visible;
         const waiting = this.#waiting.splice(0);
         if (!this.#process.isAlive) return;
-        // At once: nobody may see the new content before the store does.
+        // Call back synchronously, so that the store sees the new content before any other reader.
         done(error);
         for (const { done: flushed } of waiting) flushed(null);
       });
@@ -244,7 +247,7 @@ export class ProcessBackend implements Backend {
 
   openView(): BackendView {
     this.#assertUsable();
-    // A view is of the last commit; the wait for the disk is not what it is about.
+    // A view reflects the last commit. Waiting for the disk is not simulated here.
     this.#inner.makeDurable();
     this.#durable = this.#visible;
     this.#process.complete(0, () => this.#settle());
@@ -300,11 +303,11 @@ export class ProcessBackend implements Backend {
     }
     this.#process.assertAlive();
     await this.#inner.close();
-    // Whoever opens the store again, in this life or the next, finds all of it.
+    // The next open, in this incarnation or a later one, sees all commits.
     this.#content.reopen();
   }
 
-  /** One batch of commits after the other reaches the disk. */
+  /** Makes commits durable, one batch at a time. */
   #sync(): void {
     if (this.#isSyncing || this.#failure !== null || this.#visible === this.#durable) return;
     this.#isSyncing = true;
@@ -319,7 +322,7 @@ export class ProcessBackend implements Backend {
         return;
       }
       if (this.#disk.damage.losesStoreWrites) this.#claimedIndex = appliedIndex;
-      // Those that an earlier lie left behind come first.
+      // Commits that the disk falsely acknowledged earlier become durable first.
       else this.#inner.makeDurable(this.#inner.volatileCommits - (this.#visible - upTo));
       this.#durable = Math.max(this.#durable, upTo);
       this.#settle();
@@ -340,7 +343,7 @@ export class ProcessBackend implements Backend {
     for (const { done } of waiting) done(error);
   }
 
-  /** What the disk gives for a value; a page that it cannot give ends the process. */
+  /** Returns a value as read from the disk. An unreadable page kills the process. */
   #read(bucket: BucketName, key: Uint8Array, value: Uint8Array): Uint8Array {
     const { damage } = this.#disk;
     if (!damage.hasRecords) return value;

@@ -1,10 +1,10 @@
 /**
- * The wires between members. Each directed link has its own state: how long messages take, which
- * are lost, doubled or overtaken, whether it is clogged (everything waits) or cut (everything is
- * gone). Messages cross as bytes, so two members never share an object.
+ * The simulated network between members. Each directed link has its own state: latency, message
+ * loss, duplication and reordering, and whether it is clogged (all messages are delayed) or cut
+ * (all are dropped). Messages are serialized, so members never share an object.
  *
- * A message that is on its way when its target restarts reaches the new life, if the seed allows
- * it: TCP would not do that, but raft has to stand it.
+ * Depending on the seed, a message that is in flight when its target restarts reaches the new
+ * incarnation. TCP would not do that, but Raft must tolerate it.
  */
 
 import type { Random } from "@kvorum/base";
@@ -15,16 +15,16 @@ import { type Process, SimulatedCrash } from "./process.ts";
 import type { Scheduler } from "./scheduler.ts";
 import type { Trace } from "./trace.ts";
 
-/** Chances are in a thousand. */
+/** Network behavior. Probabilities are per thousand. */
 export interface NetworkSettings {
   readonly meanDelayMs: number;
   readonly lossPermille: number;
   readonly doublePermille: number;
-  /** Messages may overtake each other on a link. */
+  /** Whether messages on a link may be reordered. */
   readonly reorders: boolean;
-  /** A new life gets what was sent to the one before. */
+  /** Whether a new incarnation receives messages sent to the previous one. */
   readonly deliversToLaterLife: boolean;
-  /** Bytes of a snapshot per millisecond. */
+  /** Snapshot transfer rate, in bytes per millisecond. */
   readonly snapshotBytesPerMs: number;
 }
 
@@ -37,22 +37,22 @@ export const calmNetwork: NetworkSettings = {
   snapshotBytesPerMs: 10_000,
 };
 
-/** A running member, as its wires see it. */
+/** A running member as seen by the network. */
 export interface Station {
   readonly process: Process;
   readonly memberId: bigint;
   readonly receiver: PeerReceiver;
-  /** Who sends to it tells its URLs: answers to members that it does not know yet go there. */
+  /** Records a sender's URL, so that the member can respond to peers that it does not know yet. */
   readonly heardOf: (id: bigint, url: string) => void;
   readonly services: () => PeerServices;
   readonly startedMs: number;
 }
 
-/** A place where a member can run; it has one peer URL for good. */
+/** A host on which a member can run. Its peer URL never changes. */
 export class Host {
   readonly name: string;
   readonly url: string;
-  /** Null while no member runs here. */
+  /** The member running on this host, or null if there is none. */
   station: Station | null = null;
 
   constructor(name: string) {
@@ -65,18 +65,18 @@ class Link {
   isCut = false;
   cloggedUntilMs = 0;
   lastDeliveryMs = 0;
-  /** When it last became usable. */
+  /** When the link last became usable. */
   healedMs = 0;
 }
 
 export class Network {
   settings: NetworkSettings = calmNetwork;
-  /** Members that were told of their removal; who told them may be down since. */
+  /** Members that were notified of their removal. The notifying peer may have gone down since. */
   readonly refusedIds = new Set<bigint>();
   readonly counts = { delivered: 0, lost: 0, doubled: 0, snapshots: 0, snapshotsCut: 0 };
-  /** Cut snapshots in the middle, with this chance in a thousand. */
+  /** Probability, per thousand, that a snapshot transfer is interrupted. */
   snapshotCutPermille = 0;
-  /** Told of each message that a member sends. */
+  /** Called for each message that a member sends. */
   onSend: (message: raftpb.Message) => void = () => {};
   readonly scheduler: Scheduler;
   readonly random: Random;
@@ -129,7 +129,7 @@ export class Network {
     this.#link(from, to).cloggedUntilMs = this.scheduler.nowMs + durationMs;
   }
 
-  /** The streams between two hosts broke and were made again. */
+  /** Simulates the streams between two hosts breaking and reconnecting. */
   breakStreams(a: string, b: string): void {
     this.#link(a, b).healedMs = this.scheduler.nowMs;
     this.#link(b, a).healedMs = this.scheduler.nowMs;
@@ -158,9 +158,12 @@ export class Network {
     return this.#link(from, to).isCut;
   }
 
-  // Use --------------------------------------------------------------------------------------
+  // Transmission -----------------------------------------------------------------------------
 
-  /** Since when both ends are up and hear each other, in true time; null where they do not. */
+  /**
+   * Returns the true time since which both hosts have been up and connected, or null if they are
+   * not.
+   */
   connectedSinceMs(a: Host, b: Host): number | null {
     if (a.station === null || b.station === null || b.station.process.isPaused) return null;
     const there = this.#link(a.name, b.name);
@@ -172,20 +175,20 @@ export class Network {
       there.healedMs,
       back.healedMs,
     );
-    // Streams are made within the first hundred milliseconds.
+    // Streams are established within the first 100 ms.
     return sinceMs + 20 > this.scheduler.nowMs ? null : sinceMs;
   }
 
   delayMs(): number {
     const { meanDelayMs } = this.settings;
     if (meanDelayMs === 0) return 0;
-    // Half of the messages take the mean or less; one in a hundred takes much longer.
+    // Half of the messages take at most the mean delay. One in a hundred takes much longer.
     const spread = this.random.below(1000) / 1000;
     const tail = this.random.below(100) === 0 ? 10 : 1;
     return meanDelayMs * (0.1 + 1.8 * spread) * tail;
   }
 
-  /** Sends messages of one member to another, in order. */
+  /** Sends messages from one member to another, in order. */
   send(from: Host, to: Host, messages: readonly raftpb.Message[], sentMs: number): void {
     const link = this.#link(from.name, to.name);
     const { settings } = this;
@@ -203,7 +206,7 @@ export class Network {
       const bytes = raftpb.encodeMessage(message);
       if (settings.reorders) this.#deliver(from, to, [bytes], sentMs + this.delayMs(), null);
       else group.push(bytes);
-      // A doubled proposal would be applied twice, in etcd too: no transport may double it.
+      // No transport may duplicate a proposal, because it would be applied twice, in etcd too.
       const mayDouble = message.type !== MessageType.MsgProp;
       if (mayDouble && this.#happens(settings.doublePermille)) {
         this.counts.doubled++;
@@ -213,7 +216,7 @@ export class Network {
     if (group.length > 0) this.#deliver(from, to, group, sentMs + this.delayMs(), link);
   }
 
-  /** @param ordered - the link whose order counts; null where overtaking is allowed. */
+  /** @param ordered - the link on which to preserve order, or null to allow reordering. */
   #deliver(from: Host, to: Host, group: Uint8Array[], atMs: number, ordered: Link | null): void {
     const link = this.#link(from.name, to.name);
     let timeMs = Math.max(atMs, link.cloggedUntilMs);
@@ -250,7 +253,7 @@ export class Network {
     if (messages.length > 0) station.receiver.receive(messages);
   }
 
-  /** The sender is told that it has been removed for good. */
+  /** Notifies the sender that it has been permanently removed from the cluster. */
   refuse(sender: Host, senderId: bigint): void {
     this.refusedIds.add(senderId);
     this.scheduler.after(this.delayMs(), () => {
@@ -275,7 +278,7 @@ export class Network {
   }
 }
 
-/** Seams throw when their process has died; whoever works for it stops quietly then. */
+/** Runs `action` and ignores the SimulatedCrash that is thrown if its process has died. */
 export function unlessDead(action: () => void): void {
   try {
     action();

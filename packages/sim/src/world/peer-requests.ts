@@ -1,4 +1,4 @@
-/** What members ask of each other beside raft, over the simulated wires. */
+/** Non-Raft requests between members, over the simulated network. */
 
 import {
   type PeerHash,
@@ -128,7 +128,8 @@ export class SimulatedPeerRequests implements PeerRequests {
                 respond(() => reject(error));
                 return;
               }
-              // Production's member ends with it, and whoever asked learns only that it failed.
+              // In production this error stops the member, and the requester sees only a generic
+              // failure.
               respond(() => reject(new PeerRequestError("Internal Server Error")));
               station.process.deliver(() => {
                 throw error;

@@ -1,4 +1,4 @@
-/** The simulated side of the seam between a member and its peers: raft messages and snapshots. */
+/** The simulated peer transport, which carries Raft messages and snapshots. */
 
 import type { PeerReceiver, PeerTransport, SnapshotBody, SnapshotSink } from "@kvorum/peer";
 import { raftpb } from "@kvorum/proto";
@@ -7,9 +7,9 @@ import { type Host, type Network, type Station, unlessDead } from "./network.ts"
 import { type Process, SimulatedCrash } from "./process.ts";
 
 const SNAPSHOT_CHUNK_BYTES = 16 * 1024;
-/** Until the sender hears that the receiver has died. */
+/** Time until the sender detects that the receiver has died. */
 const RESET_MS = 100;
-/** A member that sends a snapshot gives up after that long without an answer. */
+/** Time after which a snapshot sender aborts if it gets no response. */
 const SNAPSHOT_TIMEOUT_MS = 5000;
 
 export class SimulatedTransport implements PeerTransport {
@@ -38,7 +38,7 @@ export class SimulatedTransport implements PeerTransport {
     this.#beforeSend = options.beforeSend;
   }
 
-  /** Snapshots on their way out. */
+  /** The number of outgoing snapshots in flight. */
   get openBodiesCount(): number {
     return this.#openBodies.size;
   }
@@ -79,7 +79,9 @@ export class SimulatedTransport implements PeerTransport {
     }
   }
 
-  /** Members in memory exchange bbolt files, as with Go members. */
+  /**
+   * Returns null, because in-memory members exchange bbolt files, as they would with Go members.
+   */
   snapshotFormatOf(): null {
     return null;
   }
@@ -153,13 +155,13 @@ interface TransferOptions {
   readonly end: (outcome: "finish" | "failure") => void;
 }
 
-/** One database on its way to one member. */
+/** The transfer of one database snapshot to one member. */
 class SnapshotTransfer {
   readonly #options: TransferOptions;
   #sink: SnapshotSink | null = null;
   #offset = 0;
   #hasEnded = false;
-  /** After so many bytes the connection breaks. */
+  /** The number of bytes after which the connection breaks. */
   readonly #breaksAt: number;
 
   constructor(options: TransferOptions) {
@@ -230,14 +232,17 @@ class SnapshotTransfer {
     });
   }
 
-  /** Crosses the wire and goes on at the receiver; without it the sender runs into its timeout. */
+  /**
+   * Runs `action` on the receiver after the transfer delay. Fails the transfer if the receiver is
+   * down or paused.
+   */
   #step(action: () => void): void {
     const { network, to, station, sender } = this.#options;
     const transferMs = SNAPSHOT_CHUNK_BYTES / network.settings.snapshotBytesPerMs;
     network.scheduler.after(transferMs + (this.#offset === 0 ? network.delayMs() : 0), () => {
       if (to.station !== station) this.#finish("failure");
       else if (station.process.isPaused) {
-        // The sender's timeout may come before the receiver wakes.
+        // The sender may time out before the receiver resumes.
         network.scheduler.after(SNAPSHOT_TIMEOUT_MS, () => {
           if (this.#hasEnded) return;
           station.process.deliver(() => unlessDead(() => this.#sink?.abort()));
@@ -248,7 +253,7 @@ class SnapshotTransfer {
     if (!sender.isAlive && this.#sink === null) this.#finish("failure");
   }
 
-  /** A receiver that dies at any moment breaks the connection. */
+  /** Polls the receiver and fails the transfer if it has died. */
   #watchReceiver(): void {
     const { network, to, station } = this.#options;
     network.scheduler.after(RESET_MS, () => {

@@ -1,23 +1,24 @@
 /**
- * One life of a member: its clocks, its timers and its thread. Everything that reaches the member
- * comes through `deliver`, so that nothing reaches it while it is paused, busy or dead, and what
- * waited comes in order afterwards.
+ * A simulated process: the clocks, timers and thread of one member incarnation. All input arrives
+ * through `deliver`. Nothing runs while the process is paused, busy or dead, and queued input runs
+ * in order afterwards.
  *
- * The thread is busy while it waits for a synchronous sync or works (`spend`): its clock goes on
- * within the event, and the next one waits until the work is done.
+ * The thread is busy during a synchronous sync or CPU work (`spend`). Its clock advances within the
+ * event, and the next event waits until the work is done.
  *
- * A crash may strike within an event, at a seam: the process is dead from there on and the seam
- * throws a SimulatedCrash. Whatever the member does while the error climbs meets only dead seams.
- * `dieAfter` lets it die after so many uses of its thread, clock, timers and disk, wherever it is.
+ * A crash can occur in the middle of an event, in a call to a simulated dependency, which then
+ * throws SimulatedCrash. Further calls made while the error propagates have no effect outside the
+ * process. `dieAfter` kills the process after a given number of uses of its thread, clock, timers
+ * and disk.
  */
 
 import type { Clock, TimerHandle, Timers } from "@kvorum/base";
 import type { Scheduler } from "./scheduler.ts";
 
-/** A turn of the event loop: who polls in turns makes time go on. */
+/** Duration of one event-loop iteration. It is nonzero so that polling advances time. */
 const SOON_MS = 0.02;
 
-/** Thrown by the seams of a process that is dead. */
+/** Thrown by the simulated dependencies of a dead process. */
 export class SimulatedCrash extends Error {
   override readonly name = "SimulatedCrash";
 
@@ -28,14 +29,14 @@ export class SimulatedCrash extends Error {
 
 export interface ProcessOptions {
   readonly scheduler: Scheduler;
-  /** Milliseconds of this member's monotonic clock in one of true time. */
+  /** Monotonic clock milliseconds per millisecond of true time. */
   readonly clockRate: number;
   readonly monotonicStartMs: number;
-  /** The member's wall clock as of true time; may jump. */
+  /** Returns the member's wall clock at a given true time. The result may jump. */
   readonly wallMs: (nowMs: number) => number;
-  /** By how much a timer comes late. */
+  /** Returns how late the next timer fires. */
   readonly timerDelayMs: () => number;
-  /** The member threw into its event loop: production would end there too. */
+  /** Called on an uncaught exception, which would terminate a production process. */
   readonly uncaught: (error: unknown) => void;
 }
 
@@ -63,7 +64,7 @@ export class Process implements Clock, Timers {
     return this.#isAlive;
   }
 
-  /** The member's callbacks that wait for their time, as source text: what a life leaves behind. */
+  /** Returns the source text of the member's pending timer callbacks, for reporting leaks. */
   armedTimers(): string[] {
     return [...this.#armed].map((run) => String(this.#sources.get(run)).slice(0, 200));
   }
@@ -72,12 +73,15 @@ export class Process implements Clock, Timers {
     return this.#isPaused;
   }
 
-  /** True time as this thread sees it: ahead of the world while it works. */
+  /** True time as seen by this thread, which is ahead of the scheduler while the thread is busy. */
   get nowMs(): number {
     return Math.max(this.#options.scheduler.nowMs, this.#busyUntilMs);
   }
 
-  /** Kills the process in the middle of its work: `died` has to call `kill`. */
+  /**
+   * Kills the process after `steps` steps, possibly in the middle of an event. `died` must call
+   * `kill`.
+   */
   dieAfter(steps: number, died: () => void): void {
     this.#stepsLeft = steps;
     this.#died = died;
@@ -99,7 +103,7 @@ export class Process implements Clock, Timers {
     return monotonicStartMs + (this.nowMs - this.#startedMs) * clockRate;
   }
 
-  /** The same for an earlier moment of true time. */
+  /** Returns the monotonic clock value at an earlier true time. */
   monotonicAt(trueMs: number): number {
     const { clockRate, monotonicStartMs } = this.#options;
     return monotonicStartMs + (trueMs - this.#startedMs) * clockRate;
@@ -119,7 +123,10 @@ export class Process implements Clock, Timers {
     return this.#arm(SOON_MS, callback);
   }
 
-  /** In true time, exactly: for what the world does for this process, such as a disk. */
+  /**
+   * Schedules `callback` after exactly `delayMs` of true time. For completions of simulated I/O,
+   * such as disk writes.
+   */
   complete(delayMs: number, callback: () => void): TimerHandle {
     return this.#arm(delayMs, callback, false);
   }
@@ -145,7 +152,10 @@ export class Process implements Clock, Timers {
     };
   }
 
-  /** Runs an input of the member on its thread as soon as that is free; never if it is dead. */
+  /**
+   * Runs `action` on the member's thread as soon as the thread is free. Drops it if the process is
+   * dead.
+   */
   deliver(action: () => void): void {
     if (!this.#isAlive) return;
     const { scheduler } = this.#options;
@@ -155,7 +165,7 @@ export class Process implements Clock, Timers {
     } else this.#run(action);
   }
 
-  /** The thread works or waits for that long. */
+  /** Keeps the thread busy for `costMs`. */
   spend(costMs: number): void {
     this.#busyUntilMs = this.nowMs + costMs;
   }
@@ -175,7 +185,9 @@ export class Process implements Clock, Timers {
     this.#pump?.cancel();
   }
 
-  /** For seams: a dead process reaches nothing any more. */
+  /**
+   * Throws SimulatedCrash if the process is dead. Called by simulated dependencies before they act.
+   */
   assertAlive(): void {
     if (!this.#isAlive) throw new SimulatedCrash();
     this.#step();

@@ -1,6 +1,6 @@
 /**
- * Stands in for the reader threads. A batch is read from the committed records after a delay, so
- * that writes, compactions and faults can occur while it is in flight.
+ * Simulates the reader threads. A batch is read from the committed records after a delay, so that
+ * writes, compactions and faults can occur while it is in flight.
  */
 
 import { EMPTY_BYTES, type TimerHandle, type Timers } from "@kvorum/base";

@@ -17,7 +17,7 @@ function makeProcess(scheduler: Scheduler, clockRate = 1): Process {
   });
 }
 
-test("Scheduler runs events by time, and those of one time in the order of asking", async () => {
+test("Scheduler runs events in time order, and simultaneous events in scheduling order", async () => {
   const scheduler = new Scheduler();
   const seen: string[] = [];
   scheduler.at(5, () => seen.push(`b ${scheduler.nowMs}`));
@@ -34,7 +34,7 @@ test("Scheduler runs events by time, and those of one time in the order of askin
   assert.equal(scheduler.nowMs, 10);
 });
 
-test("Scheduler lets promises go on before the next event", async () => {
+test("Scheduler runs promise continuations before the next event", async () => {
   const scheduler = new Scheduler();
   const seen: string[] = [];
   scheduler.at(1, () => {
@@ -47,7 +47,7 @@ test("Scheduler lets promises go on before the next event", async () => {
   assert.deepEqual(seen, ["first", "second", "event"]);
 });
 
-test("Process counts time by its own clock, and goes on within an event that works", async () => {
+test("Process uses its own clock, which advances during a busy event", async () => {
   const scheduler = new Scheduler();
   const process = makeProcess(scheduler, 2);
   const seen: number[] = [];
@@ -61,7 +61,7 @@ test("Process counts time by its own clock, and goes on within an event that wor
   assert.deepEqual(seen, [5, 1010, 1016, 8]);
 });
 
-test("Process handles what came during a pause afterwards, in order, and nothing once dead", async () => {
+test("Process queues events while paused, runs them in order on resume, and runs none once dead", async () => {
   const scheduler = new Scheduler();
   const process = makeProcess(scheduler);
   const seen: string[] = [];
@@ -82,7 +82,7 @@ test("Process handles what came during a pause afterwards, in order, and nothing
   assert.throws(() => process.assertAlive(), SimulatedCrash);
 });
 
-test("Trace tells two stories apart, by content, time and order", () => {
+test("Trace hashes depend on content, time and order", () => {
   const hash = (lines: readonly [number, string][]): string => {
     const trace = new Trace(null);
     for (const [timeMs, line] of lines) trace.note(timeMs, line);

@@ -1,18 +1,17 @@
 /**
- * The one event queue of a simulated world. Time only moves when the next event is later than the
- * present; events of the same time run in the order in which they were asked for, so a run depends
- * on nothing but its seed.
+ * The single event queue of a simulation. Time advances only when the next event is in the future.
+ * Simultaneous events run in scheduling order, so a run depends only on its seed.
  *
- * The code under test uses promises at its edges. Their continuations run between events: after
- * each event the queue of microtasks is given a fixed number of turns. What takes more turns goes
- * on after the next event, in the same order in each run.
+ * The code under test uses promises at its boundaries. Their continuations run between events:
+ * after each event the scheduler yields to the microtask queue a fixed number of times. Longer
+ * promise chains continue after the next event, in the same order in every run.
  */
 
 import { assert, type TimerHandle } from "@kvorum/base";
 
-/** Turns of the microtask queue after each event. */
+/** How many times to yield to the microtask queue after each event. */
 const MICROTASK_TURNS = 6;
-/** The same at the end of a run. */
+/** How many times to yield to the microtask queue at the end of a run. */
 const FINAL_TURNS = 100;
 
 class ScheduledEvent implements TimerHandle {
@@ -32,24 +31,24 @@ class ScheduledEvent implements TimerHandle {
 }
 
 export class Scheduler {
-  /** Events run so far. */
+  /** The number of events run so far. */
   eventsCount = 0;
   #nowMs = 0;
   #sequence = 0;
-  /** A binary heap by time and sequence. */
+  /** A binary heap ordered by time, then by sequence number. */
   readonly #heap: ScheduledEvent[] = [];
 
-  /** Milliseconds since the start of the world: true time, which no member's clock has to agree with. */
+  /** True time: milliseconds since the simulation started. Member clocks may differ from it. */
   get nowMs(): number {
     return this.#nowMs;
   }
 
-  /** Events that are still to come; canceled ones count until their time. */
+  /** The number of pending events. Canceled events are included until their scheduled time. */
   get pendingCount(): number {
     return this.#heap.length;
   }
 
-  /** Runs the action at a time, now at the earliest. */
+  /** Schedules `action` at `timeMs`, or at the current time if that is in the past. */
   at(timeMs: number, action: () => void): TimerHandle {
     if (!Number.isFinite(timeMs)) assert(false, `an event at ${timeMs}`);
     const event = new ScheduledEvent(Math.max(timeMs, this.#nowMs), this.#sequence++, action);
@@ -62,7 +61,8 @@ export class Scheduler {
   }
 
   /**
-   * Runs events until the time is reached, nothing is left, or `isOver` says so after an event.
+   * Runs events until `untilMs`, until the queue is empty, or until `isOver` returns true after an
+   * event.
    * @param afterEach - called after each event and its microtasks.
    */
   async run(
@@ -73,7 +73,7 @@ export class Scheduler {
     for (;;) {
       const event = this.#heap[0];
       if (event === undefined || event.timeMs > untilMs) {
-        // What the last event has set going may still be on its way through promises, to new ones.
+        // Promise chains started by the last event may still schedule new events.
         for (let turn = 0; turn < FINAL_TURNS; turn++) await undefined;
         const next = this.#heap[0];
         if (next === undefined || next.timeMs > untilMs) break;

@@ -1,6 +1,6 @@
 /**
- * What happened in a run, folded into one hash: two runs of a seed must give the same. The lines
- * themselves are made only where somebody reads them.
+ * Folds the events of a run into one hash, which must be the same for every run of a seed. The
+ * lines themselves are output only if there is a reader.
  */
 
 export type TraceReader = (timeMs: number, line: string) => void;

@@ -1,7 +1,6 @@
 /**
- * What the simulator sets in the log of every member and production does not: the size of a
- * segment, and the clock that measures syncs. Both are options of the log that members leave at
- * their defaults.
+ * Overrides two WAL options for every simulated member: the segment size and the clock that times
+ * syncs. Production members leave both at their defaults.
  */
 
 import { Wal } from "@kvorum/storage";
@@ -10,7 +9,7 @@ import { ProcessFileSystem } from "./disk.ts";
 type CreateOptions = Parameters<typeof Wal.create>[0];
 type OpenOptions = Parameters<typeof Wal.open>[0];
 
-/** Sets them for all logs opened from now on; returns what undoes it. */
+/** Applies the overrides to all WALs opened from now on. Returns a function that undoes this. */
 export function setWalDefaults(segmentBytes: number): () => void {
   const { create, open } = Wal;
   const withDefaults = <T extends CreateOptions | OpenOptions>(options: T): T => {

@@ -1,4 +1,4 @@
-/** One suite for the Backend port, run on every implementation. */
+/** One test suite for the Backend interface, run against every implementation. */
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
@@ -12,7 +12,7 @@ import { type BucketName, bucketNames, isRevisionKey, readUint64, revisionKey } 
 import { LmdbBackend } from "./lmdb-backend.ts";
 import { MemoryBackend } from "./memory-backend.ts";
 
-/** Timers that never fire: no test here waits for one. */
+/** Timers that never fire, because no test here needs them. */
 const frozenTimers = new FakeTime();
 
 const directories: string[] = [];
@@ -28,7 +28,7 @@ function freshDirectory(): string {
 
 interface Kind {
   readonly name: string;
-  /** Opens a fresh store, and again what the one before left behind. */
+  /** Opens a new store. `reopen` opens the data that the previous backend left. */
   open(): { backend: Backend; reopen: () => Promise<Backend> };
 }
 
@@ -90,7 +90,7 @@ function contents(backend: Backend, bucket: BucketName, from = "", to: string | 
 
 for (const kind of kinds) {
   describe(kind.name, () => {
-    test("half an entry is in no commit, and is lost with the backend", async () => {
+    test("a partly applied entry is never committed and is lost when the backend closes", async () => {
       const { backend, reopen } = kind.open();
       const marker = { term: 1, confState: null };
       const key = utf8ToBytes("key");
@@ -120,7 +120,7 @@ for (const kind of kinds) {
       await again.close();
     });
 
-    test("a batch that is given up is never committed", async () => {
+    test("a discarded batch is never committed", async () => {
       const { backend, reopen } = kind.open();
       const marker = { term: 1, confState: null };
       const key = utf8ToBytes("key");
@@ -140,7 +140,7 @@ for (const kind of kinds) {
       await again.close();
     });
 
-    test("get() sees the open batch, a commit on its way, and what is durable", async () => {
+    test("get() sees the open batch, a commit in flight and durable data", async () => {
       const { backend } = kind.open();
       const key = utf8ToBytes("k");
       for (const value of ["a", "bb", ""]) {
@@ -162,7 +162,7 @@ for (const kind of kinds) {
       await backend.close();
     });
 
-    test("getRevision() finds puts and tombstones wherever they are", async () => {
+    test("getRevision() finds puts and tombstones, whether pending or committed", async () => {
       const { backend } = kind.open();
       backend.putRevision(2, 0, false, utf8ToBytes("two"));
       backend.putRevision(3, 0, true, utf8ToBytes("gone"));
@@ -201,7 +201,7 @@ for (const kind of kinds) {
       await backend.close();
     });
 
-    test("setApplied() goes into the transaction of the changes before it", async () => {
+    test("setApplied() is committed in the same transaction as the preceding changes", async () => {
       const { backend, reopen } = kind.open();
       assert.equal(backend.durableAppliedIndex, 0);
       backend.putRevision(2, 0, false, utf8ToBytes("x"));
@@ -218,7 +218,7 @@ for (const kind of kinds) {
       await again.close();
     });
 
-    test("scan() stops where the range ends and where the visitor says so", async () => {
+    test("scan() stops at the end of the range or when the visitor returns false", async () => {
       const { backend } = kind.open();
       for (const name of ["b", "a", "d", "c", "e"]) {
         backend.put("members", utf8ToBytes(name), utf8ToBytes(name));
@@ -238,7 +238,7 @@ for (const kind of kinds) {
       await backend.close();
     });
 
-    test("values of every size come back whole, from the batch and from the store", async () => {
+    test("values of every size round-trip through the batch and the store", async () => {
       const { backend, reopen } = kind.open();
       const sizes = [0, 1, 251, 252, 256, 2000, 4091, 4092, 4096, 70_000, 262_144, 3_000_000];
       const value = (size: number): Uint8Array => new SeededRandom(size).bytes(size);
@@ -263,7 +263,7 @@ for (const kind of kinds) {
       await again.close();
     });
 
-    test("long keys keep their bytes and their order among their neighbours", async () => {
+    test("long keys keep their bytes and their sort order", async () => {
       const { backend, reopen } = kind.open();
       const prefix = "n".repeat(1868);
       const names = ["", "\u0000", "abc", "z".repeat(31), "y".repeat(32), "a".repeat(40), "~"]
@@ -295,7 +295,7 @@ for (const kind of kinds) {
       await again.close();
     });
 
-    test("openView() stays as it is while writes, commits and a defragmentation go on", async () => {
+    test("openView() is unaffected by later writes, commits and defragmentation", async () => {
       const { backend } = kind.open();
       for (let main = 2; main < 200; main++) {
         backend.putRevision(main, 0, false, new Uint8Array(300).fill(main));
@@ -325,7 +325,7 @@ for (const kind of kinds) {
       await backend.close();
     });
 
-    test("openRevisions() holds what firstPendingRevision says, and keeps it", async () => {
+    test("openRevisions() is a stable view of the revisions below firstPendingRevision", async () => {
       const { backend } = kind.open();
       const put = (main: number): void =>
         backend.putRevision(main, 0, false, utf8ToBytes(`record ${main}`));
@@ -348,7 +348,7 @@ for (const kind of kinds) {
       await backend.close();
     });
 
-    test("every operation is refused after close()", async () => {
+    test("every operation is rejected after close()", async () => {
       const { backend } = kind.open();
       backend.put("auth", utf8ToBytes("a"), utf8ToBytes("b"));
       await backend.close();

@@ -24,7 +24,7 @@ function opened(context: TestContext) {
   return { backend, commit };
 }
 
-test("revisions that come in order fill their pages", async (context) => {
+test("revisions appended in order fill their pages", async (context) => {
   const { backend, commit } = opened(context);
   const record = new Uint8Array(1250);
   for (let first = 1; first <= 2000; first += 200) {
@@ -36,7 +36,7 @@ test("revisions that come in order fill their pages", async (context) => {
   assert.ok(backend.sizeInUseBytes < 1.2 * 2000 * record.length, String(backend.sizeInUseBytes));
 });
 
-test("a revision that is not behind all others is stored all the same", async (context) => {
+test("an out-of-order revision is still stored", async (context) => {
   const { backend, commit } = opened(context);
   await commit([10, 20], Buffer.alloc(1000, 1));
   await commit([20, 30], Buffer.alloc(1000, 2));

@@ -1,4 +1,6 @@
-/** Errors below LMDB, injected into the system calls of a real process, and damage in the file. */
+/**
+ * Tests LMDB with errors injected into the system calls of a real process, and with a corrupt file.
+ */
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -45,7 +47,7 @@ interface ChildEvent {
   readonly refused?: string;
 }
 
-/** Collects the JSON lines of the child and waits for one kind of them. */
+/** A child process whose JSON output lines are collected as events that a test can wait for. */
 class Child {
   readonly events: ChildEvent[] = [];
   readonly process: ChildProcess;
@@ -78,7 +80,7 @@ class Child {
   }
 }
 
-/** Attaches strace; false where the system does not allow it. */
+/** Attaches strace to inject `fault`. Returns false if the system does not allow tracing. */
 async function inject(child: Child, fault: string): Promise<boolean> {
   const strace = spawn(
     "strace",
@@ -98,7 +100,7 @@ async function inject(child: Child, fault: string): Promise<boolean> {
       assert.match(complaint, /not permitted|ptrace/);
       return false;
     }
-    // Every thread has to be attached, since the engine writes on one of the pool.
+    // Wait until every thread is traced, because LMDB writes on a thread pool thread.
     const allTraced = fs
       .readdirSync(tasks)
       .every(
@@ -117,7 +119,7 @@ for (const { fault, code, timeoutMs } of [
   { fault: "pwrite64:error=ENOSPC:when=3+", code: "engine-failed", timeoutMs: 30_000 },
   { fault: "fdatasync:delay_enter=4000000:when=2", code: "commit-stalled", timeoutMs: 500 },
 ]) {
-  test(`LmdbBackend ends once and reports nothing durable after ${fault}`, {
+  test(`LmdbBackend fails once and reports no further commit as durable after ${fault}`, {
     skip: hasStrace ? false : "strace is not installed",
   }, async (context) => {
     const directory = freshDirectory();
@@ -142,7 +144,7 @@ for (const { fault, code, timeoutMs } of [
       [],
     );
     assert.ok(fs.existsSync(join(directory, `${LMDB_FILE}.suspect`)));
-    // What was durable is there after the restart, which first writes the suspect file again.
+    // Durable data survives the restart, which first rewrites the suspect file.
     const backend = open(directory);
     assert.ok(!fs.existsSync(join(directory, `${LMDB_FILE}.suspect`)));
     assert.ok(backend.durableAppliedIndex >= end.durable!);
@@ -156,14 +158,16 @@ for (const { fault, code, timeoutMs } of [
   });
 }
 
-/** Puts a disk of 160 kB at the directory, for the program that follows alone. */
+/**
+ * Returns a command prefix that mounts a 160 kB tmpfs on `directory`, visible only to that command.
+ */
 function smallDisk(directory: string): readonly string[] {
   const script = 'mount -t tmpfs -o size=160k tmpfs "$0" && exec "$@"';
   return ["unshare", "--mount", "sh", "-c", script, directory];
 }
 const mayMount = spawnSync(smallDisk("/mnt")[0]!, [...smallDisk("/mnt").slice(1), "true"]);
 
-test("LmdbBackend says that the disk is full, and where", {
+test("LmdbBackend reports a full disk with the file's path", {
   skip: mayMount.status === 0 ? false : "this system does not allow to mount a small disk",
 }, async () => {
   const directory = freshDirectory();
@@ -174,7 +178,7 @@ test("LmdbBackend says that the disk is full, and where", {
   assert.equal(text, `cannot commit to ${directory}/${LMDB_FILE}: no space left on device`);
 });
 
-test("LmdbBackend finds a changed bit in a value wherever it reads it", async () => {
+test("LmdbBackend detects a flipped bit in a value on every read path", async () => {
   const directory = freshDirectory();
   let backend = open(directory);
   const marker = new Uint8Array(200).fill(0xa7);
@@ -212,7 +216,7 @@ test("LmdbBackend finds a changed bit in a value wherever it reads it", async ()
   await backend.close();
 });
 
-test("LmdbBackend.open() refuses a store whose applied index was changed", async () => {
+test("LmdbBackend.open() rejects a store with a corrupt applied index", async () => {
   const directory = freshDirectory();
   const backend = open(directory);
   backend.setApplied({ index: 0x0102_0304, term: 1, confState: null });
@@ -225,7 +229,7 @@ test("LmdbBackend.open() refuses a store whose applied index was changed", async
   assert.throws(() => open(directory), CorruptionError);
 });
 
-test("LmdbBackend.open() refuses what is no store, and what was cut", async () => {
+test("LmdbBackend.open() rejects invalid and truncated files", async () => {
   const directory = freshDirectory();
   const path = join(directory, LMDB_FILE);
   const contents = [
@@ -252,7 +256,7 @@ test("LmdbBackend.open() refuses what is no store, and what was cut", async () =
   assert.throws(() => open(directory), /bytes instead of/);
 });
 
-test("a process that was killed while it read the store does not make it grow", async () => {
+test("a reader process that was killed does not make the store grow", async () => {
   const directory = freshDirectory();
   const backend = open(directory);
   const write = (): Promise<void> =>
@@ -271,7 +275,7 @@ test("a process that was killed while it read the store does not make it grow", 
   await backend.close();
 });
 
-test("LmdbBackend finds a record that stands under another key or in another bucket", async () => {
+test("LmdbBackend detects a record stored under the wrong key or in the wrong bucket", async () => {
   const { LmdbEngine } = await import("./lmdb-engine.ts");
   const { Batch } = await import("./batch.ts");
   const directory = freshDirectory();
@@ -297,7 +301,7 @@ test("LmdbBackend finds a record that stands under another key or in another buc
   await backend.close();
 });
 
-test("LmdbBackend grows beyond the address space that it reserved at first", async () => {
+test("LmdbBackend grows beyond its initial map size", async () => {
   const directory = freshDirectory();
   const failures: Error[] = [];
   const backend = LmdbBackend.open({
@@ -344,7 +348,7 @@ test("LmdbBackend grows beyond the address space that it reserved at first", asy
   await again.close();
 });
 
-test("defragment() ends the backend when the new file's name may not be durable", async () => {
+test("defragment() fails the backend if the rename of the new file may not be durable", async () => {
   const directory = freshDirectory();
   class FailingFileSystem extends NodeFileSystem {
     fails = false;
@@ -370,13 +374,13 @@ test("defragment() ends the backend when the new file's name may not be durable"
   assert.throws(() => backend.put("meta", key, key), /closed or failed/);
   await backend.close();
 
-  // The next start finds one whole file or the other, with what was committed before.
+  // After a restart, either the old or the new file is intact and has all earlier commits.
   const reopened = open(directory);
   assert.deepEqual(Buffer.from(reopened.get("meta", key) ?? []), Buffer.from([2]));
   await reopened.close();
 });
 
-test("LmdbBackend.close() fails for no commit whose failure was told already", async () => {
+test("LmdbBackend.close() does not fail for a commit whose failure was already reported", async () => {
   const due: (() => void)[] = [];
   const later = (run: () => void): { cancel(): void } => {
     due.push(run);
@@ -392,7 +396,7 @@ test("LmdbBackend.close() fails for no commit whose failure was told already", a
   backend.commit();
   backend.giveUpBatch();
   const closed = backend.close();
-  // No answer of the engine comes before these.
+  // These timers fire before LMDB completes the commit.
   for (let i = 0; i < 1000 && due.length > 0; i++) due.shift()!();
   await closed;
   assert.deepEqual(

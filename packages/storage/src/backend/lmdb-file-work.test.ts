@@ -1,4 +1,4 @@
-/** Work on the whole file of a store that is asked for while other such work runs. */
+/** Tests whole-file operations on a store that are requested while another one is running. */
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
@@ -60,14 +60,14 @@ function textOf(backend: Backend): string {
   return Buffer.from(backend.get("auth", utf8ToBytes("text")) ?? []).toString();
 }
 
-test("a defragmentation behind a copy makes the store smaller all the same", async () => {
+test("a defragmentation queued after a copy still shrinks the store", async () => {
   const { backend } = open("sparse");
   await fill(backend, "sparse");
   deleteMost(backend);
   await flushed(backend);
   const { sizeBytes } = backend;
   const copying = engine.copies!.open(backend, join(root, "copy"));
-  // The copy flushes first, and begins then.
+  // The copy starts only after a flush.
   await turn();
   await Promise.all([backend.defragment(), backend.defragment()]);
   assert.ok(backend.sizeBytes < sizeBytes / 4, `${backend.sizeBytes} of ${sizeBytes} bytes`);
@@ -77,7 +77,7 @@ test("a defragmentation behind a copy makes the store smaller all the same", asy
   await backend.close();
 });
 
-test("a copy of a sparse store is its own file where a compact one could fill the disk", async () => {
+test("a copy of a sparse store reads the live file if a compact copy could fill the disk", async () => {
   const fileSystem = new NodeFileSystem();
   const crowded = lmdbEngine({ fileSystem, timers: new FakeTime({ isSoonReal: true }) });
   const directory = join(root, "crowded");
@@ -101,7 +101,7 @@ test("a copy of a sparse store is its own file where a compact one could fill th
   await backend.close();
 });
 
-test("a replacement behind a defragmentation shows nothing of the store before it", async () => {
+test("a replacement queued after a defragmentation exposes none of the old data", async () => {
   const other = open("other");
   await fill(other.backend, "new");
   const copy = await engine.copies!.open(other.backend, join(root, "sent"));
@@ -123,7 +123,7 @@ test("a replacement behind a defragmentation shows nothing of the store before i
     text = found;
   }, assert.fail);
   while (text === "") {
-    // As a compaction does, slice by slice.
+    // Delete in slices, as a compaction does.
     backend.put("auth", utf8ToBytes("text"), utf8ToBytes("old"));
     deleteMost(backend);
     backend.commit();

@@ -38,7 +38,7 @@ async function fill(backend: LmdbBackend, first: number, count: number): Promise
   });
 }
 
-/** Has the store's owner lengthen the file whenever a reader has asked for its length. */
+/** Simulates the store's owner growing the file each time a reader queries its size. */
 class BusyFileSystem extends NodeFileSystem {
   readonly modes = new Set<string>();
 
@@ -60,7 +60,7 @@ test("opening a store read-only never writes to its file", async () => {
   await fill(backend, 2, 500);
   const path = join(directory, "running", LMDB_FILE);
   const fileSystem = new BusyFileSystem();
-  // As after a transaction that took pages at the end and gave them back.
+  // Simulate a transaction that allocated pages at the end of the file and freed them again.
   claimPages(path, 3);
   const before = fs.statSync(path).size;
   await RunningStore.open({ fileSystem, path }).close();
@@ -92,7 +92,7 @@ test("a file that ends before its last page can be read unless a page in use is 
   assert.throws(() => checkLmdbFile(new NodeFileSystem(), path, "directory"), rejection);
 });
 
-/** Moves the last page that both meta pages name behind the end of the file. */
+/** Sets the last page number in both meta pages to `count` pages past the end of the file. */
 function claimPages(path: string, count: number): void {
   const bytes = fs.readFileSync(path);
   const file = fs.openSync(path, "r+");

@@ -149,7 +149,7 @@ class History {
   }
 }
 
-test("a store takes a large change right after a defragmentation", async () => {
+test("a store accepts a large change right after a defragmentation", async () => {
   const history = new History(0);
   history.put(3000);
   await history.flushed();

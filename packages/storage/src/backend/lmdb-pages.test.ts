@@ -1,4 +1,4 @@
-/** Copies of many records, found in the pages of the store's file, are what the engine gives. */
+/** Checks that records copied in bulk directly from the file's pages match what LMDB returns. */
 
 import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -22,7 +22,7 @@ function freshDirectory(context: TestContext): string {
   return directory;
 }
 
-/** Writes records with what `sizeOf` says, in several commits, some tombstones among them. */
+/** Writes records with sizes from `sizeOf`, including some tombstones, in several commits. */
 async function fill(
   directory: string,
   random: SeededRandom,
@@ -46,7 +46,10 @@ async function fill(
   return revisions;
 }
 
-/** Copies them as an answer has them, each behind a short field; null: something is not right. */
+/**
+ * Copies the records as in a response, each after a short prefix. Returns null if verification
+ * fails.
+ */
 function copyAll(view: RevisionsView, revisions: readonly Revision[]): Buffer[] | null {
   const copies = view.copies!;
   const target = new Uint8Array(1 << 18);
@@ -93,7 +96,7 @@ const sizes: readonly { name: string; of: (random: SeededRandom) => number }[] =
 ];
 
 for (const size of sizes) {
-  test(`copies of ${size.name} records are the records, in any order`, async (context) => {
+  test(`copies of ${size.name} records match the originals, in any order`, async (context) => {
     const random = new SeededRandom(11);
     const directory = freshDirectory(context);
     const sizeOf = (): number => size.of(random);
@@ -114,7 +117,7 @@ for (const size of sizes) {
   });
 }
 
-test("a changed byte in a record is found by the check of its copy", async (context) => {
+test("verifying a copy detects a corrupt byte in the record", async (context) => {
   const random = new SeededRandom(12);
   const directory = freshDirectory(context);
   const all = await fill(directory, random, { count: 300, sizeOf: () => 1000 });
@@ -126,7 +129,7 @@ test("a changed byte in a record is found by the check of its copy", async (cont
   view.close();
   await before.close();
   const file = readFileSync(path);
-  // Commits leave older copies of pages behind.
+  // Corrupt every occurrence, because commits leave stale copies of pages in the file.
   const changed = random.below(record.length);
   for (let at = file.indexOf(record); at > 0; at = file.indexOf(record, at + 1)) {
     file[at + changed]! ^= 1 << random.below(8);
@@ -141,7 +144,7 @@ test("a changed byte in a record is found by the check of its copy", async (cont
   damaged.close();
 });
 
-test("CheckedCopies finds one changed byte in any of many copies, and nothing else", () => {
+test("CheckedCopies detects one changed byte in any of many copies, without false positives", () => {
   const random = new SeededRandom(13);
   const key = new Uint8Array(0);
   for (let round = 0; round < 300; round++) {

@@ -1,4 +1,4 @@
-/** Another thread reads the records of a store that this one has open and goes on writing. */
+/** Tests a worker thread reading the records of a store while the main thread writes to it. */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -62,7 +62,7 @@ class Site {
   }
 }
 
-test("a view of another thread stays as it is while records are written and deleted", async (context) => {
+test("a view on another thread is unaffected by later writes and deletes", async (context) => {
   const site = new Site(context);
   await site.put(2, 2000);
   await site.open();
@@ -70,7 +70,7 @@ test("a view of another thread stays as it is while records are written and dele
     site.backend.delete("key", revisionKey({ main, sub: 0, tombstone: false }));
   }
   await site.flush();
-  // These commits would overwrite the pages that were given up, were they not still read.
+  // These commits would overwrite the freed pages if the view did not still hold them.
   for (let round = 0; round < 5; round++) {
     await site.put(10_000 + round * 2000, 12_000 + round * 2000);
   }
@@ -88,7 +88,7 @@ test("a view of another thread stays as it is while records are written and dele
   assert.equal(Buffer.from(site.backend.getRevision(10_000, 0)!).toString(), "record 10000");
 });
 
-test("a thread that opens the file after a defragmentation reads the store that is written", async (context) => {
+test("a thread that opens the file after a defragmentation reads the live store", async (context) => {
   const site = new Site(context);
   await site.put(2, 100);
   await site.backend.defragment();
@@ -108,7 +108,7 @@ test("a thread that opens the file after a defragmentation reads the store that 
   await site.tell({ close: true });
 });
 
-test("the store's file keeps its name while it is lent", async (context) => {
+test("the store's file is not replaced while it is lent to a reader", async (context) => {
   const site = new Site(context);
   await site.put(2, 100);
   const lent = site.backend.lendFile()!;
@@ -116,7 +116,7 @@ test("the store's file keeps its name while it is lent", async (context) => {
   const defragmentation = site.backend.defragment().then(() => {
     isDone = true;
   });
-  // The copy is there; all that is left is to give it the name.
+  // Wait until the copy exists and only the rename remains.
   while (!existsSync(`${lent.path}.1.tmp`)) await new Promise((resolve) => setImmediate(resolve));
   await site.tell({ open: lent.path });
   await site.tell({ view: true });

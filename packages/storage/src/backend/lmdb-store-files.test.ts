@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { SimulatedDisk } from "../testing/simulated-file-system.ts";
 import { LmdbStoreFiles } from "./lmdb-store-files.ts";
 
-test("prepare() removes what an interrupted copy left, and nobody's backup", () => {
+test("prepare() removes the leftovers of an interrupted copy but keeps backups", () => {
   const fileSystem = new SimulatedDisk().fileSystem();
   fileSystem.makeDirectory("/snap");
   const own = ["kvorum.mdb.1.tmp", "kvorum.mdb.1.tmp-lock"];

@@ -1,4 +1,7 @@
-/** Corrupt stores are rejected with the file's name, unchanged, before LMDB can crash on them. */
+/**
+ * Checks that a corrupt store is rejected before LMDB can crash on it, that the error names the
+ * file, and that the file is not modified.
+ */
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
@@ -93,7 +96,7 @@ function corrupt(intact: Buffer, random: SeededRandom): Buffer {
   return content;
 }
 
-test("a randomly corrupted store either works or fails with its name, and is not modified", async () => {
+test("a randomly corrupted store either works or fails with its file name, and is not modified", async () => {
   const original = newStorePath();
   await fill(original);
   const intact = fs.readFileSync(original);
@@ -132,7 +135,7 @@ test("the pages of a large store are verified if it was not closed cleanly", asy
   fs.writeFileSync(path, content);
   fs.truncateSync(path, ALWAYS_VERIFIED_BYTES + pageBytes);
   const backend = open(path);
-  // What a crash leaves behind.
+  // A copy of the open store is what a crash would leave.
   const crashed = newStorePath();
   fs.cpSync(join(path, ".."), join(crashed, ".."), { recursive: true });
   await backend.close();
@@ -149,7 +152,7 @@ test("a bucket with a corrupt name is not recreated, even in a large store", asy
   assert.throws(() => open(path), /unknown bucket "leasf/);
 });
 
-test("a store with leaked pages can still be sent, and says why it cannot be defragmented", async () => {
+test("a store with leaked pages can still be sent, and reports why it cannot be defragmented", async () => {
   const path = newStorePath();
   await fill(path);
   const content = fs.readFileSync(path);

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { RevisionRecords } from "./revision-records.ts";
 
-test("records are found in every block, whichever memory their values lie in", () => {
+test("records are found in every block, whichever buffer holds their values", () => {
   const records = new RevisionRecords();
   const shared = Uint8Array.from({ length: 300 }, (_, i) => i);
   const added = Array.from({ length: 5000 }, (_, i) => ({
-    // Beyond 32 bits; at first one record for each revision, then a thousand.
+    // Revisions above 32 bits, first with one record each, then with a thousand.
     main: 2 ** 40 + (i < 2000 ? i : 2000 + Math.floor(i / 1000)),
     sub: i < 2000 ? 0 : i % 1000,
     tombstone: i % 3 === 0,
@@ -28,7 +28,7 @@ test("records are found in every block, whichever memory their values lie in", (
   assert.equal(records.find(2 ** 41, 0, false), undefined);
 });
 
-test("a record that does not lie behind the last one is not taken", () => {
+test("a record that does not sort after the last one is rejected", () => {
   const records = new RevisionRecords();
   const value = Uint8Array.of(1);
   assert.equal(records.find(5, 1, false), undefined);

@@ -66,7 +66,7 @@ const sample: Content = {
   almost: pairs(8, () => 90),
 };
 
-test("what BboltWriter writes, BboltReader reads, with any page size", async () => {
+test("BboltWriter and BboltReader round-trip with any page size", async () => {
   for (const pageBytes of [1024, 4096, 16_384, 65_536]) {
     const file = await write(sample, pageBytes);
     assert.deepEqual(read(file), expected(sample));
@@ -77,8 +77,8 @@ test("what BboltWriter writes, BboltReader reads, with any page size", async () 
   }
 });
 
-test("the branches of a large tree are written among its leaves, and the tree is whole", async () => {
-  // One pair in a leaf, and two or three children in a branch.
+test("a large tree interleaves branch and leaf pages and is valid", async () => {
+  // Each leaf holds one pair, and each branch has two or three children.
   for (const [count, keyBytes] of [
     [512, 300],
     [513, 400],
@@ -94,7 +94,7 @@ test("the branches of a large tree are written among its leaves, and the tree is
   }
 });
 
-test("inline, paged, branched and overflowing buckets come out in the right form", async () => {
+test("inline, paged, branched and overflowing buckets have the right layout", async () => {
   const content: Content = {
     inline: pairs(9, () => 80),
     paged: pairs(12, () => 80),
@@ -126,7 +126,7 @@ test("inline, paged, branched and overflowing buckets come out in the right form
   assert.equal(reader.treePage(reader.bucket("large")!.rootId!, true).overflow, 1024);
 });
 
-test("scan() begins at any key, and get() finds what is there", async () => {
+test("scan() starts at any key, and get() finds existing keys", async () => {
   const content = { key: pairs(500, () => 60) };
   const reader = new BboltReader(await write(content, 1024));
   const bucket = reader.bucket("key")!;
@@ -150,7 +150,7 @@ test("scan() begins at any key, and get() finds what is there", async () => {
   assert.equal(reader.bucket("none"), null);
 });
 
-test("the valid meta page with the higher txid counts, wherever the other one is damaged", async () => {
+test("the valid meta page with the higher txid is used, whichever byte of the other is corrupt", async () => {
   const file = await write(sample);
   const whole = file.read(0, file.sizeBytes());
   const metaTxid = (damaged: number[]): number => {
@@ -166,7 +166,7 @@ test("the valid meta page with the higher txid counts, wherever the other one is
   assert.throws(() => metaTxid([70, 4096 + 70]), /no valid meta page/);
 });
 
-test("encodeMeta() writes the bytes of a Go member's meta page", async () => {
+test("encodeMeta() writes the same bytes as Go etcd", async () => {
   const page = encodeMeta(0, {
     pageBytes: 4096,
     rootId: 2,
@@ -185,7 +185,10 @@ test("encodeMeta() writes the bytes of a Go member's meta page", async () => {
   assert.equal((decodeMeta(page) as { txid: number }).txid, 12);
 });
 
-/** A file with a freelist of `free` pages behind the used ones; most of it is never stored. */
+/**
+ * Returns a file with a stored freelist of the pages in `ids`. Most of the free pages are never
+ * written.
+ */
 async function withFreelist(
   ids: (used: number) => number[],
   options: { isLong?: boolean } = {},
@@ -218,7 +221,7 @@ async function withFreelist(
 
 test("validateBbolt() accepts a stored freelist, short and long", async () => {
   const after = (count: number) => (used: number) => {
-    // Behind the freelist itself, which takes as many slots as its ids need.
+    // The free pages follow the freelist itself, whose size depends on the number of IDs.
     const slots = Math.ceil((16 + (count + 1) * 8) / 1024);
     return Array.from({ length: count }, (_, i) => used + slots + i);
   };
@@ -229,7 +232,7 @@ test("validateBbolt() accepts a stored freelist, short and long", async () => {
   assert.deepEqual(read(await withFreelist(after(70_000))), expected(sample));
 });
 
-test("validateBbolt() finds wrong freelists", async () => {
+test("validateBbolt() detects invalid freelists", async () => {
   const refuses = async (ids: (used: number) => number[], what: RegExp): Promise<void> => {
     const file = await withFreelist(ids);
     assert.throws(() => validate(file), what);
@@ -240,7 +243,7 @@ test("validateBbolt() finds wrong freelists", async () => {
   await refuses(() => [1], /free page 1/);
 });
 
-test("validateBbolt() finds double references, wrong ids, wrong order and short files", async () => {
+test("validateBbolt() detects double references, wrong IDs, wrong order and truncated files", async () => {
   const content = { a: pairs(200, () => 60), b: pairs(200, () => 60) };
   const changed = async (
     edit: (bytes: Uint8Array, reader: BboltReader) => void,
@@ -283,7 +286,7 @@ test("validateBbolt() finds double references, wrong ids, wrong order and short 
   assert.throws(() => validate(short), /do not fit/);
 });
 
-test("no changed byte makes the reader or the validator do more than refuse", async () => {
+test("the reader and the validator handle any corrupt byte without crashing", async () => {
   const seed = 5;
   const random = new SeededRandom(seed);
   const content = {
@@ -314,7 +317,7 @@ test("no changed byte makes the reader or the validator do more than refuse", as
   assert.ok(refused > 1000, `${refused} refused`);
 });
 
-test("BboltWriter refuses keys that do not ascend and keys that bbolt cannot hold", async () => {
+test("BboltWriter rejects out-of-order keys and keys that bbolt cannot store", async () => {
   const fileSystem = new SimulatedDisk().fileSystem();
   const writer = new BboltWriter({ file: fileSystem.open("/db", "create") });
   writer.beginBucket(utf8ToBytes("key"));

@@ -26,7 +26,7 @@ function put(backend: Backend, main: number): void {
   backend.setApplied({ index: main + 100, term: 2, confState: null });
 }
 
-/** Opens a copy and writes it to `path`, as the network would. */
+/** Opens a copy and writes it to `path`, as a snapshot transfer would. */
 async function copyTo(backend: Backend, path: string): Promise<number> {
   const copy = await copies!.open(backend, `${path}.tmp`);
   copy.view.close();
@@ -48,7 +48,7 @@ const flushed = (backend: Backend): Promise<void> =>
 
 const revision = (main: number): Uint8Array => revisionKey({ main, sub: 0, tombstone: false });
 
-test("copies.open() holds what was there when it was asked, whatever is written later", async () => {
+test("copies.open() captures the store at the time of the call, despite later writes", async () => {
   for (const isSparse of [false, true]) {
     const backend = openAt(freshDirectory());
     for (let main = 2; main <= 3000; main++) put(backend, main);
@@ -69,7 +69,7 @@ test("copies.open() holds what was there when it was asked, whatever is written 
     const { appliedIndex } = view;
     const count = view.count("key");
     view.close();
-    // Enough commits to write to every page that is free.
+    // Enough commits to overwrite every free page.
     for (let round = 0; round < 20; round++) {
       for (let main = 2600; main <= 2700; main++) backend.delete("key", revision(main));
       await flushed(backend);
@@ -81,14 +81,14 @@ test("copies.open() holds what was there when it was asked, whatever is written 
     assert.equal(fs.existsSync(`${path}.tmp`), false);
     const directory = freshDirectory();
     const built = await copies.take({ path, directory });
-    assert.equal(built.appliedIndex, appliedIndex, "view and copy are of one commit");
+    assert.equal(built.appliedIndex, appliedIndex, "the view and the copy are of the same commit");
     built.install!();
     const copied = openAt(directory);
     let found = 0;
     copied.scan("key", { start: new Uint8Array(0), end: null }, () => ++found > 0);
     assert.equal(found, count);
     assert.equal(copied.getRevision(9001, 0), undefined);
-    // The copy goes on as a store of its own.
+    // The copy works as an independent store.
     put(copied, 10_000);
     await flushed(copied);
     await copied.close();
@@ -97,7 +97,7 @@ test("copies.open() holds what was there when it was asked, whatever is written 
   }
 });
 
-test("a copy takes the place of an open store", async () => {
+test("a copy replaces an open store", async () => {
   const source = openAt(freshDirectory());
   for (let main = 2; main <= 300; main++) put(source, main);
   const directory = freshDirectory();
@@ -129,7 +129,7 @@ test("a copy takes the place of an open store", async () => {
   ]);
 });
 
-test("copies.take() refuses what is no store, and what was cut", async () => {
+test("copies.take() rejects invalid and truncated files", async () => {
   const source = openAt(freshDirectory());
   put(source, 2);
   const directory = freshDirectory();
@@ -144,7 +144,7 @@ test("copies.take() refuses what is no store, and what was cut", async () => {
   await assert.rejects(copies.take({ path, directory }), CorruptionError);
 });
 
-test("a corrupt record is found by the sender of a copy and by its receiver", async () => {
+test("both the sender and the receiver of a copy detect a corrupt record", async () => {
   const directory = freshDirectory();
   const path = join(directory, "copy");
   let backend = openAt(directory);

@@ -16,7 +16,7 @@ const freshDirectory = temporaryDirectories("exchange");
 const fileSystem = new NodeFileSystem();
 const timers = new FakeTime({ isSoonReal: true });
 
-/** A bbolt file with `count` revisions, and what they are. */
+/** Writes a bbolt file with `count` revisions and returns their values. */
 async function sample(path: string, count: number): Promise<Map<number, Uint8Array>> {
   const random = new SeededRandom(count);
   const backend = new MemoryBackend();
@@ -54,7 +54,7 @@ async function check(directory: string, values: Map<number, Uint8Array>): Promis
   assert.deepEqual(failures, []);
 }
 
-test("importBbolt() replaces the store by what exportBbolt() wrote, without bucket kvorum", async () => {
+test("importBbolt() replaces the store with the output of exportBbolt(), which omits the kvorum bucket", async () => {
   const directory = freshDirectory();
   const path = join(freshDirectory(), "db");
   await check(directory, new Map());
@@ -66,7 +66,7 @@ test("importBbolt() replaces the store by what exportBbolt() wrote, without buck
   assert.ok(!fs.existsSync(join(directory, "tmp-import")));
 });
 
-test("exportBbolt() names a record that no bbolt file can hold, and leaves none", async () => {
+test("exportBbolt() names a record that bbolt cannot store, and leaves no file", async () => {
   const backend = new MemoryBackend();
   backend.put("authUsers", new Uint8Array(32_768).fill(0x75), new Uint8Array(1));
   backend.commit();
@@ -82,14 +82,15 @@ test("exportBbolt() names a record that no bbolt file can hold, and leaves none"
   assert.ok(!fs.existsSync(second));
 });
 
-test("importBbolt() fills the pages of the store, whatever is between the revisions", async () => {
+test("importBbolt() fills the store's pages, and accepts other keys between the revisions", async () => {
   const count = 3000;
   const value = new Uint8Array(1000).fill(7);
   const sizes: number[] = [];
   for (const hasStrangeKey of [false, true]) {
     const source = new MemoryBackend();
     for (let main = 2; main < count + 2; main++) source.putRevision(main, 0, main % 7 === 0, value);
-    // Between the revisions, and none itself: whatever comes behind it is put as usual.
+    // A non-revision key that sorts between the revisions. Later keys are written with ordinary
+    // puts.
     if (hasStrangeKey)
       source.put("key", revisionKey({ main: 9, sub: 0, tombstone: false }).subarray(0, 8), value);
     source.setApplied({ index: count, term: 2, confState: null });
@@ -107,11 +108,11 @@ test("importBbolt() fills the pages of the store, whatever is between the revisi
     sizes.push(store.sizeInUseBytes / count);
     await store.close();
   }
-  // Three records to a page of 4 KiB, not two.
+  // Three records per 4 KiB page, not two.
   assert.ok(sizes[0]! < 1500, `${sizes[0]} bytes a record`);
 });
 
-test("buildStore() leaves the present store alone until it is installed", async () => {
+test("buildStore() leaves the current store unchanged until install()", async () => {
   const directory = freshDirectory();
   const path = join(freshDirectory(), "db");
   const values = await sample(path, 100);
@@ -126,7 +127,7 @@ test("buildStore() leaves the present store alone until it is installed", async 
   await check(directory, values);
 });
 
-test("replace() puts a built store into an open backend, and views of the old one stay", async () => {
+test("replace() installs a built store in an open backend, and views of the old store stay valid", async () => {
   const directory = freshDirectory();
   const path = join(freshDirectory(), "db");
   const values = await sample(path, 3000);
@@ -158,7 +159,7 @@ test("replace() puts a built store into an open backend, and views of the old on
   assert.deepEqual(fs.readdirSync(directory).sort(), ["kvorum.mdb", "kvorum.mdb-lock"]);
 });
 
-test("an import of a damaged file changes nothing", async () => {
+test("importing a corrupt file changes nothing", async () => {
   const directory = freshDirectory();
   const path = join(freshDirectory(), "db");
   const good = join(freshDirectory(), "db");
@@ -179,7 +180,7 @@ test("an import of a damaged file changes nothing", async () => {
   assert.deepEqual(fs.readdirSync(directory).sort(), ["kvorum.mdb", "kvorum.mdb-lock"]);
 });
 
-test("importBbolt() lets an amendment change the store, and ends without a trace when it throws", async () => {
+test("importBbolt() lets amend() modify the store, and leaves no files if it throws", async () => {
   const directory = freshDirectory();
   const path = join(freshDirectory(), "db");
   const values = await sample(path, 20);
@@ -225,18 +226,18 @@ test("exportBbolt() removes the unfinished file when the store cannot be read", 
   assert.ok(!fs.existsSync(path));
 });
 
-test("exportBbolt() and buildStore() end at the next pause once they are aborted", async () => {
+test("exportBbolt() and buildStore() stop at the next yield point when aborted", async () => {
   const directory = freshDirectory();
   const path = join(directory, "db");
   await sample(path, 20_000);
   const stopped = new Error("stopped");
-  /** Aborted after so many pauses. */
+  /** Returns a signal and timers that abort after `pausesCount` yields. */
   const interrupted = (pausesCount: number) => {
     const stopping = new AbortController();
     let left = pausesCount;
     const soon = (callback: () => void) => {
       if (left-- === 0) stopping.abort(stopped);
-      assert.ok(left >= -1, "it went on");
+      assert.ok(left >= -1, "the job continued after the abort");
       return timers.soon(callback);
     };
     return { signal: stopping.signal, timers: { after: timers.after.bind(timers), soon } };

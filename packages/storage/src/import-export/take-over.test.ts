@@ -39,7 +39,7 @@ async function recordsIn(directory: string): Promise<number> {
   return count;
 }
 
-test("takeOverDatabase() imports, retires the file, and finishTakeOver() ends a crash between", async () => {
+test("takeOverDatabase() imports and renames the file, and finishTakeOver() recovers from a crash in between", async () => {
   const directory = freshDirectory();
   const path = join(directory, "db");
   await writeDatabase(path, 3000);
@@ -48,14 +48,14 @@ test("takeOverDatabase() imports, retires the file, and finishTakeOver() ends a 
   assert.equal(result.appliedIndex, 3000);
   assert.equal(await recordsIn(directory), 3000);
   assert.ok(!fs.existsSync(path));
-  // The crash came before the rename: the same file stands there again.
+  // Simulate a crash before the rename by restoring the original name.
   fs.renameSync(`${path}.imported`, path);
   await finishTakeOver({ directory, ...ports, otherSources: [] });
   assert.deepEqual(fs.readFileSync(`${path}.imported`), untouched);
   assert.equal(await recordsIn(directory), 3000);
 });
 
-test("finishTakeOver() refuses another database, and knows one that was imported for it", async () => {
+test("finishTakeOver() rejects an unrelated database, but recognizes an import from another source", async () => {
   const directory = freshDirectory();
   const path = join(directory, "db");
   const received = join(directory, "0000000000000bb9.snap.db");
@@ -77,7 +77,7 @@ test("finishTakeOver() refuses another database, and knows one that was imported
   assert.ok(!fs.existsSync(path));
 });
 
-test("takeOverDatabase() refuses buckets that etcd does not have, and changes nothing", async () => {
+test("takeOverDatabase() rejects buckets unknown to etcd and changes nothing", async () => {
   const directory = freshDirectory();
   const path = join(directory, "db");
   const file = fileSystem.open(path, "create");

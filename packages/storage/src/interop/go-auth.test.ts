@@ -1,7 +1,7 @@
 /**
- * Auth of a Go member of 3.4: its log applied by our store gives its database, byte by byte but for
- * the salts of passwords; and its database opened by our store shows the same users, roles,
- * permissions and tokens.
+ * Auth interop with Go etcd 3.4. Applying the Go member's log to a Kvorum store must reproduce its
+ * database byte for byte, except for password salts. Opening its database must show the same users,
+ * roles, permissions and tokens.
  */
 
 import assert from "node:assert/strict";
@@ -33,7 +33,7 @@ function openStore(backend: MemoryBackend): Store {
   });
 }
 
-/** One bucket of a bbolt file, keys and values as they are. */
+/** Returns the raw keys and values of one bucket of a bbolt file. */
 function bboltBucket(path: string, name: BucketName): Map<string, Uint8Array> {
   const file = fileSystem.open(path, "read");
   const reader = new BboltReader(file);
@@ -61,7 +61,10 @@ function backendBucket(backend: MemoryBackend, name: BucketName): Map<string, Ui
 const inHex = (pairs: Map<string, Uint8Array>): [string, string][] =>
   [...pairs].map(([key, value]) => [key, bytesToHex(value)]);
 
-/** Users with what every member hashes for itself replaced by whether there is a hash. */
+/**
+ * Replaces each user's password hash, which differs between members, with a marker of whether one
+ * exists.
+ */
 const withoutSalts = (pairs: Map<string, Uint8Array>): [string, string][] =>
   [...pairs].map(([key, value]) => {
     const user = authpb.decodeUser(value);
@@ -69,7 +72,7 @@ const withoutSalts = (pairs: Map<string, Uint8Array>): [string, string][] =>
     return [key, bytesToHex(authpb.encodeUser({ ...user, password }))];
   });
 
-test("a Go member's auth is the same in our store, from its log and from its database", {
+test("a Go member's auth state is reproduced from its log and from its database", {
   skip: skipWithoutGo,
 }, async () => {
   const dataDirectory = freshDirectory();
@@ -132,7 +135,7 @@ test("a Go member's auth is the same in our store, from its log and from its dat
   assert.ok(JSON.stringify(staleOrNot).includes("revision"), JSON.stringify(staleOrNot));
   await member.stop();
 
-  // From its log.
+  // Replay the Go member's log.
   const walDirectory = join(dataDirectory, "member", "wal");
   const { wal, entries } = Wal.open({
     directory: walDirectory,
@@ -156,11 +159,11 @@ test("a Go member's auth is the same in our store, from its log and from its dat
   assert.ok(bboltBucket(goFile, "authUsers").size === 4);
   assert.equal(bytesToUtf8(store.auth.user("ann")!.password), "hash(secret)");
   assert.deepEqual(store.auth.user("ann")!.roles, ["reader", "röle"]);
-  // Both members count a token from the same index of the log.
+  // Both members derive a token from the same log index.
   assert.equal(store.auth.tokens.use(rootToken, 0), "root");
   assert.equal(store.auth.tokens.use(annToken, 0), "ann");
 
-  // From its database, in which auth is enabled.
+  // Load the Go member's database, in which auth is enabled.
   const taken = new MemoryBackend();
   for (const bucket of ["auth", "authUsers", "authRoles"] as const) {
     for (const [key, value] of bboltBucket(goFile, bucket)) {

@@ -1,4 +1,7 @@
-/** A Go member's database taken into our store, and databases of ours under a Go member. */
+/**
+ * Imports a Go member's database into Kvorum, and runs a Go member on databases that Kvorum
+ * exported.
+ */
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
@@ -67,7 +70,7 @@ function storePairs(store: LmdbBackend, bucket: BucketName): Pairs {
 
 const base64 = (text: string): string => Buffer.from(text).toString("base64");
 
-/** Over the HashKV call, which the JSON gateway does not offer. */
+/** Calls HashKV through etcdctl, because the JSON gateway does not offer it. */
 function hashKv(member: GoMember): string {
   const result = spawnSync("etcdctl", ["--endpoints", member.clientUrl, "endpoint", "hashkv"], {
     env: { ...process.env, ETCDCTL_API: "3" },
@@ -77,7 +80,7 @@ function hashKv(member: GoMember): string {
   return result.stdout.trim().split(", ")[1]!;
 }
 
-test("a Go member's database is imported pair by pair, and runs again from our export", {
+test("a Go member's database is imported intact, and the member runs on the re-exported file", {
   skip: skipWithoutGo,
   timeout: 180_000,
 }, async () => {
@@ -118,7 +121,7 @@ test("a Go member's database is imported pair by pair, and runs again from our e
   assert.equal(goPairs.get("authUsers")!.size, 1);
   await store.close();
 
-  // Opened again, exported, and put under the Go member.
+  // Reopen the store, export it, and give the file to the Go member.
   store = openStore(imported);
   const view = store.openView();
   const exported = join(freshDirectory(), "db");
@@ -138,10 +141,10 @@ test("a Go member's database is imported pair by pair, and runs again from our e
   await again.stop();
 });
 
-test("a directory made here of five log records, a snapshot file and a database runs under Go", {
+test("Go etcd runs on a generated directory with five WAL records, a snapshot file and a database", {
   skip: skipWithoutGo,
 }, async () => {
-  // A first run gives the ids and a database to start from.
+  // An initial run provides the IDs and a database to start from.
   const source = freshDirectory();
   const first = await GoMember.start({ dataDirectory: source });
   await first.ready();
@@ -165,7 +168,7 @@ test("a directory made here of five log records, a snapshot file and a database 
     timers,
   });
   const backend = openStore(store);
-  // A 3.4 database lags; this one says what it holds.
+  // The applied index of a 3.4 database lags, so set it to match the content.
   const commit = hardState!.commit;
   assert.ok(index <= commit);
   backend.setApplied({ index: commit, term: hardState!.term, confState: null });

@@ -1,4 +1,7 @@
-/** Logs and snapshot files of a running Go member, and a Go member on a log of ours. */
+/**
+ * Reads the WAL and snapshot files of a Go member, and runs a Go member on a WAL that Kvorum wrote
+ * to.
+ */
 
 import assert from "node:assert/strict";
 import * as fs from "node:fs";
@@ -20,7 +23,7 @@ after(cleanUpGoMembers);
 
 const fileSystem = new NodeFileSystem();
 
-test("a Go member's directory is read, locked, appended to, and taken back by it", {
+test("a Go member's directory can be read, locked and appended to, then reused by that member", {
   skip: skipWithoutGo,
 }, async () => {
   const dataDirectory = freshDirectory();
@@ -35,7 +38,7 @@ test("a Go member's directory is read, locked, appended to, and taken back by it
   assert.throws(() => readWalSnapshots({ fileSystem, directory }), { code: "locked" });
   await first.stop();
 
-  // The bytes of the log are those that this package writes for the same records.
+  // This package writes the same bytes for the same records.
   const segments = listSegments(fileSystem, directory);
   const writer = new RecordWriter({ crc: 0, capacityBytes: 1024 });
   writer.checksum();
@@ -57,13 +60,13 @@ test("a Go member's directory is read, locked, appended to, and taken back by it
   );
   assert.ok(types.get(RecordType.entry)! > 70);
 
-  // Its snapshots are found, and the tree in them names the member.
+  // The member's snapshots are found, and their v2 store lists the member.
   const found = readWalSnapshots({ fileSystem, directory });
   assert.ok(found.snapshots.length >= 3);
   const files = new SnapshotFiles({ fileSystem, directory: snapDirectory });
   const start = files.choose(found.snapshots);
   assert.equal(start.marker.index, found.snapshots.at(-1)!.index);
-  const identity = raftpb.decodeHardState(found.metadata); // fields 1 and 2 of both are ids
+  const identity = raftpb.decodeHardState(found.metadata); // fields 1 and 2 of both messages are varints
   assert.equal(BigInt.asUintN(64, identity.vote), BigInt(header.cluster_id));
   assert.deepEqual(start.confState!.voters, [BigInt(header.member_id)]);
   const tree = decodeSnapshotTree(start.file!.data!);
@@ -79,7 +82,7 @@ test("a Go member's directory is read, locked, appended to, and taken back by it
   assert.equal(tree.clusterVersion?.slice(0, 2), "3.");
   assert.equal(tree.hasV2Data, false);
 
-  // While we hold the log, the Go member does not start.
+  // The Go member cannot start while the WAL is locked.
   const { wal, entries, hardState } = Wal.open({ directory, fileSystem, snapshot: start.marker });
   assert.equal(entries[0]!.Index, start.marker.index + 1);
   assert.ok(hardState!.commit >= start.marker.index);
@@ -88,7 +91,7 @@ test("a Go member's directory is read, locked, appended to, and taken back by it
   assert.notEqual(outcome.code, 0);
   assert.match(outcome.log, /locked/);
 
-  // It takes the log back with our entries in it.
+  // The Go member starts on the WAL with the appended entries.
   const last = entries.at(-1)!;
   const added = Array.from({ length: 3 }, (_, i) => ({
     Type: 0,

@@ -26,7 +26,7 @@ function site(content: Uint8Array, pieces: (left: number) => number) {
   return { disk, fileSystem, snapshotFiles, path };
 }
 
-test("checkDatabase() names the block of any changed byte, however the file came", () => {
+test("checkDatabase() names the block of any corrupt byte, however the file was chunked", () => {
   const random = new SeededRandom(5);
   const content = new Uint8Array(3 * CHECKED_BLOCK_BYTES + 777);
   for (let i = 0; i < content.length; i++) content[i] = random.below(256);
@@ -44,7 +44,7 @@ test("checkDatabase() names the block of any changed byte, however the file came
   }
 });
 
-test("checkDatabase() refuses a file of another length, and damaged checksums", () => {
+test("checkDatabase() rejects a file of the wrong length, and corrupt checksums", () => {
   const { disk, fileSystem, snapshotFiles, path } = site(utf8ToBytes("database"), () => 3);
   assert.equal(bytesToHex(disk.peek(`${path}.crc`)!), "6c520969080000000000000007b636e7");
   const file = fileSystem.open(path, "write");
@@ -54,7 +54,7 @@ test("checkDatabase() refuses a file of another length, and damaged checksums", 
   assert.throws(() => snapshotFiles.checkDatabase(path), { file: `${path}.crc`, offset: 0 });
 });
 
-test("checksums go with their database, and those that lost it go at the next start", () => {
+test("checksum files are removed with their database, and orphans are removed at startup", () => {
   const { fileSystem, snapshotFiles, path } = site(utf8ToBytes("database"), () => 8);
   snapshotFiles.removeTemporaryFiles();
   assert.equal(fileSystem.list(directory).length, 2);

@@ -41,7 +41,7 @@ const start = (files: SnapshotFiles, records: walpb.Snapshot[]) => {
   return [marker.index, marker.term, state?.voters ?? null, file?.data?.[0] ?? null];
 };
 
-test("save() names the file by term and index, and load() gives back what was saved", () => {
+test("save() names the file by term and index, and load() returns the saved snapshot", () => {
   const { disk, files } = setUp();
   files.save(snapshot(0x2a, 3));
   assert.deepEqual(disk.fileSystem().list(directory), ["0000000000000003-000000000000002a.snap"]);
@@ -49,7 +49,7 @@ test("save() names the file by term and index, and load() gives back what was sa
   assert.equal(files.load({ index: 0x2a, term: 4 }), null);
 });
 
-test("save() leaves a whole file or none, whatever a power loss keeps", () => {
+test("save() leaves a complete file or none after a power loss", () => {
   for (let seed = 1; seed <= 80; seed++) {
     const random = new SeededRandom(seed);
     const { disk, files, broken } = setUp();
@@ -71,7 +71,7 @@ test("save() leaves a whole file or none, whatever a power loss keeps", () => {
   }
 });
 
-test("choose() takes the last record that carries or finds a configuration", () => {
+test("choose() picks the last record that has a ConfState or a snapshot file", () => {
   const { files } = setUp();
   assert.deepEqual(start(files, []), [0, 0, null, null]);
   assert.deepEqual(start(files, [record(0, 0)]), [0, 0, null, null]);
@@ -80,12 +80,16 @@ test("choose() takes the last record that carries or finds a configuration", () 
   files.save(snapshot(30));
   const records = [record(0, 0), record(5), record(9)];
   assert.deepEqual(start(files, records), [9, 1, [9n], 9], "orphan files are skipped");
-  assert.deepEqual(start(files, [...records, record(12, 2)]), [9, 1, [9n], 9], "no file, no state");
+  assert.deepEqual(
+    start(files, [...records, record(12, 2)]),
+    [9, 1, [9n], 9],
+    "a record without a file or ConfState is skipped",
+  );
   assert.deepEqual(start(files, [...records, record(12, 2, true)]), [12, 2, [99n], null]);
   assert.deepEqual(start(files, [record(5), record(9, 1, true)]), [9, 1, [99n], 9]);
 });
 
-test("choose() renames a file of changed bytes to .broken and takes the next older one", () => {
+test("choose() renames a corrupt file to .broken and falls back to the previous one", () => {
   const { disk, files, broken } = setUp();
   files.save(snapshot(5));
   const path = files.save(snapshot(9));

@@ -1,6 +1,6 @@
 /**
- * A Go etcd of the system's package, for interop tests only: started on ports of its own in a
- * directory of the test's. Absent where the package is not installed; the tests then skip.
+ * Runs the system's Go etcd for interop tests, on dedicated ports and in a test directory. The
+ * tests are skipped if etcd is not installed.
  */
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -24,7 +24,7 @@ export const skipWithoutGo: string | false =
 const directories: string[] = [];
 const running = new Set<ChildProcess>();
 
-/** For the `after` hook of a test file. */
+/** Kills all Go members and removes their directories. Call it in a test file's `after` hook. */
 export function cleanUpGoMembers(): void {
   for (const child of running) child.kill("SIGKILL");
   for (const directory of directories) fs.rmSync(directory, { recursive: true, force: true });
@@ -66,7 +66,7 @@ export class GoMember {
     });
   }
 
-  /** Starts a member; the peer URL must be the one of the first start of the directory. */
+  /** Starts a member. A restart must use the same peer URL as the first start on that directory. */
   static async start(options: {
     dataDirectory: string;
     peerUrl?: string;
@@ -90,7 +90,7 @@ export class GoMember {
     return new GoMember(child, { clientUrl, peerUrl });
   }
 
-  /** Resolves when the member answers; throws with its log when it has ended. */
+  /** Resolves when the member is healthy. Rejects with its log if it has exited. */
   async ready(): Promise<void> {
     for (;;) {
       try {
@@ -107,7 +107,7 @@ export class GoMember {
     }
   }
 
-  /** One call of the JSON gateway. */
+  /** Calls the JSON gateway. */
   async call(path: string, request: object): Promise<Record<string, unknown>> {
     const response = await fetch(this.clientUrl + path, {
       method: "POST",
@@ -123,7 +123,7 @@ export class GoMember {
     await this.call("/v3/kv/put", { key: text(key), value: text(value) });
   }
 
-  /** Waits for the process to end by itself; gives its exit code and what it logged. */
+  /** Waits for the process to exit, and returns its exit code and log. */
   async outcome(): Promise<{ code: number | null; log: string }> {
     const code = await this.#ended;
     return { code, log: this.#log };

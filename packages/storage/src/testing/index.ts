@@ -1,4 +1,4 @@
-/** Stand-ins for the disk, for tests and the simulator. Not for production. */
+/** Fake disks for tests and the simulator. Not for production use. */
 export { checkedContent, withChecksum } from "../backend/stored-value.ts";
 export {
   type DiskOperation,

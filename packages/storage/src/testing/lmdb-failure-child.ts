@@ -1,6 +1,6 @@
 /**
- * A process for lmdb-failure.test.ts: opens a store, waits for a line on its input (the test
- * arranges for errors meanwhile), commits until something fails, and reports as JSON lines.
+ * Child process for lmdb-failure.test.ts. Opens a store, waits for a line on stdin while the test
+ * sets up fault injection, and commits until something fails. Reports events as JSON lines.
  */
 
 import { LmdbBackend } from "../backend/lmdb-backend.ts";
@@ -45,10 +45,10 @@ async function commitAll(): Promise<void> {
   } catch (error) {
     refused = (error as { code: string }).code;
   }
-  // Rejections that nobody handles are reported at the end of a turn.
+  // Unhandled rejections are reported at the end of the event-loop iteration.
   await new Promise((resolve) => setImmediate(resolve));
   report({ event: "end", durable: backend.durableAppliedIndex, refused });
-  // No orderly end: after an error the engine's own memory is not to be trusted.
+  // Skip graceful shutdown, because LMDB's in-memory state is unreliable after an error.
   process.kill(process.pid, "SIGKILL");
 }
 

@@ -1,7 +1,7 @@
 /**
- * A process for lmdb-failure.test.ts: opens a store that may be damaged in its structure, reads all
- * of it, and prints how many records were read and whether each was right. The engine may end the
- * process on such a file, which is why this is one of its own.
+ * Child process for lmdb-failure.test.ts. Opens a store whose structure may be corrupt, reads all
+ * of it, and prints how many records it read and whether all were correct. It is a separate process
+ * because LMDB may crash on such a file.
  */
 
 import { bucketNames, readUint64 } from "../backend/buckets.ts";

@@ -1,4 +1,4 @@
-/** The other thread of lmdb-revisions.test.ts: does what it is told, and answers. */
+/** Worker thread for lmdb-revisions.test.ts. Runs each command and posts the result. */
 
 import { parentPort } from "node:worker_threads";
 import type { RevisionsView } from "../backend/backend-port.ts";

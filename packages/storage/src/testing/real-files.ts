@@ -1,11 +1,14 @@
-/** Real directories, for the tests of engines that want a real disk. */
+/** Temporary directories for tests of engines that need a real disk. */
 
 import * as fs from "node:fs";
 import * as os from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 
-/** A function that makes directories, which go when the tests of the file are over. */
+/**
+ * Returns a function that creates temporary directories. They are removed after the test file
+ * finishes.
+ */
 export function temporaryDirectories(name: string): () => string {
   const directories: string[] = [];
   after(() => {

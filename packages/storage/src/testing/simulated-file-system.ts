@@ -1,22 +1,22 @@
 /**
- * The FileSystem port in memory, with a disk underneath that can lose and tear what was not synced
+ * An in-memory FileSystem backed by a disk that can lose and tear unsynced writes
  * (docs/spec/reliability.md 4, the storage fault model).
  *
- * A SimulatedDisk outlives processes. Each file has what the page cache shows and what is durable;
- * between the two stand the writes since its last successful sync, and for a directory the changes
- * of names. powerLoss() settles each of them, a write sector by sector, by asking the caller; what
- * falls back is what a file of zeros or the older content shows. processExit() keeps the cache and
- * frees the locks.
+ * A SimulatedDisk outlives processes. Each file has page cache content and durable content, which
+ * differ by the writes since its last successful sync. A directory tracks unsynced entry changes
+ * the same way. powerLoss() asks the caller whether to keep each change, sector by sector for
+ * writes. A lost sector reverts to zeros or to its previous content. processExit() keeps the cache
+ * and releases the locks.
  *
- * Faults are injected by a hook that sees each operation before it happens. A failed sync drops
- * the unsynced data from the set that later syncs make durable, while reads still see it, which is
- * what Linux does; the hook may ask for it to be kept instead.
+ * Faults are injected by a hook that runs before each operation. As on Linux, after a failed sync
+ * the unsynced data stays readable, but later syncs do not make it durable. The hook can choose to
+ * keep the data instead.
  *
- * Given a capacity, the disk counts the lengths of its files, and a write beyond it puts down what fits
- * and fails, as a real one does.
+ * If a capacity is set, it limits the total length of all files. A write that exceeds it stores the
+ * part that fits and fails, as on a real disk.
  *
- * Asynchronous calls settle through `defer` (a microtask by default), so that the simulator can
- * delay them; a sync makes durable what was written before it was asked for, when it settles.
+ * Asynchronous calls complete through `defer` (a microtask by default), so that the simulator can
+ * delay them. When a sync completes, the data written before it was requested becomes durable.
  */
 
 import { posix } from "node:path";
@@ -39,22 +39,25 @@ export type DiskOperation =
   | "list";
 
 export interface InjectedFault {
-  /** Such as EIO or ENOSPC. */
+  /** An error code such as EIO or ENOSPC. */
   readonly systemCode: string;
   /** For sync: whether the data reaches the disk although the sync reports an error. */
   readonly keepsData?: boolean;
 }
 
-/** Asked before each operation; a fault makes it fail. */
+/** Called before each operation. Returning a fault makes the operation fail. */
 export type FaultHook = (operation: DiskOperation, path: string) => InjectedFault | null;
 
-/** What powerLoss() asks about: one sector of a write, a change of length, a change of names. */
+/**
+ * A change that powerLoss() can keep or drop: one sector of a write, a length change or a directory
+ * entry change.
+ */
 export interface UnsyncedChange {
-  /** Counts the unsynced changes of the whole disk in the order in which they were made. */
+  /** Sequence number of the change across the whole disk. */
   readonly order: number;
   readonly kind: "sector" | "length" | "name";
   readonly path: string;
-  /** Of the sector, counted from the start of the write; 0 for the other kinds. */
+  /** Index of the sector from the start of the write, or 0 for other kinds. */
   readonly sector: number;
 }
 
@@ -63,7 +66,7 @@ interface Write {
   readonly order: number;
   readonly offset: number;
   readonly bytes: Uint8Array;
-  /** The length of the file after it, when that made it longer. */
+  /** The new file length if the write extended the file, otherwise null. */
   readonly length: number | null;
   isLost: boolean;
 }
@@ -108,7 +111,7 @@ class DirectoryNode {
   }
 }
 
-/** Bytes of a file: a buffer with room to grow. */
+/** The content of a file, in a growable buffer. */
 class Content {
   length = 0;
   #bytes = new Uint8Array(0);
@@ -118,7 +121,7 @@ class Content {
     this.#bytes.set(bytes, offset);
   }
 
-  /** Writes only what lies below the present length. */
+  /** Writes only the bytes that fall within the current length. */
   overwrite(offset: number, bytes: Uint8Array): void {
     const room = this.length - offset;
     if (room > 0) this.#bytes.set(room < bytes.length ? bytes.subarray(0, room) : bytes, offset);
@@ -146,7 +149,7 @@ class Content {
 }
 
 export interface SimulatedDiskOptions {
-  /** Bytes that all files together may take; no limit unless given. */
+  /** Limit on the total size of all files. Unlimited by default. */
   readonly capacityBytes?: number;
   readonly fault?: FaultHook;
   readonly defer?: (settle: () => void, operation: "write" | "sync") => void;
@@ -156,9 +159,9 @@ export class SimulatedDisk {
   fault: FaultHook | null;
   capacityBytes: number;
   readonly defer: (settle: () => void, operation: "write" | "sync") => void;
-  /** Successful and failed calls of each operation. */
+  /** The number of calls per operation, including failed ones. */
   readonly counts = new Map<DiskOperation, number>();
-  /** Told of each change after it was made; crash-state enumeration records them. */
+  /** Called after each change. Crash-state enumeration uses it to record changes. */
   onChange: ((change: RecordedChange) => void) | null = null;
   readonly #root = new DirectoryNode("/");
   #orders = 0;
@@ -169,26 +172,26 @@ export class SimulatedDisk {
     this.defer = options.defer ?? ((settle) => queueMicrotask(settle));
   }
 
-  /** A process on this disk. */
+  /** Returns the file system for a new process on this disk. */
   fileSystem(): SimulatedFileSystem {
     return new SimulatedFileSystem(this);
   }
 
   /**
-   * Cuts the power: every unsynced change is kept or lost as `keeps` says. Asked in the order of
-   * the changes. All locks are free afterwards.
+   * Simulates a power loss. `keeps` is called for each unsynced change, in order, and decides
+   * whether it survives. All locks are released.
    */
   powerLoss(keeps: (change: UnsyncedChange) => boolean): void {
     this.#settle(this.#root, keeps);
     this.processExit();
   }
 
-  /** The same with each change kept by chance. */
+  /** Simulates a power loss in which each unsynced change survives with the given probability. */
   powerLossAtRandom(random: SeededRandom, chance: { kept: number; of: number }): void {
     this.powerLoss(() => random.chance(chance.kept, chance.of));
   }
 
-  /** Ends every process: the cache stays, locks are freed. */
+  /** Simulates the exit of all processes. The page cache is kept and locks are released. */
   processExit(): void {
     const free = (node: Node): void => {
       if (node.kind === "file") node.lockedBy = null;
@@ -197,7 +200,7 @@ export class SimulatedDisk {
     free(this.#root);
   }
 
-  /** By all files that have a name. */
+  /** The total size of all files that have not been unlinked. */
   get usedBytes(): number {
     const used = (node: Node): number => {
       if (node.kind === "file") return node.cache.length;
@@ -215,7 +218,7 @@ export class SimulatedDisk {
       : capacityBytes;
   }
 
-  /** The changes that powerLoss() would ask about. */
+  /** Returns the changes that powerLoss() would pass to its callback. */
   unsyncedChanges(): UnsyncedChange[] {
     const changes: UnsyncedChange[] = [];
     const visit = (node: Node): void => {
@@ -226,7 +229,9 @@ export class SimulatedDisk {
     return changes.sort((a, b) => a.order - b.order || a.sector - b.sector);
   }
 
-  /** Flips bits of the durable and the cached content; beyond the end it does nothing. */
+  /**
+   * Flips bits in both the durable and the cached content. Does nothing past the end of the file.
+   */
   damage(path: string, at: { offset: number; mask: number }): void {
     const node = this.find(path);
     assert(node !== null && node.kind === "file", `no file ${path}`);
@@ -236,7 +241,10 @@ export class SimulatedDisk {
     }
   }
 
-  /** A copy of a file's cached content, past the fault hook; null where there is no such file. */
+  /**
+   * Returns a copy of a file's cached content, bypassing the fault hook, or null if the file does
+   * not exist.
+   */
   peek(path: string): Uint8Array | null {
     const node = this.find(path);
     return node?.kind === "file" ? node.cache.read(0, node.cache.length) : null;
@@ -255,7 +263,7 @@ export class SimulatedDisk {
   /** @internal */
   find(path: string): Node | null {
     let node: Node = this.#root;
-    // Most paths are as they should be.
+    // Most paths are already normalized.
     const clean = /\/[/.]|^\./.test(path) ? posix.normalize(path) : path;
     for (let start = 0; start < clean.length; ) {
       let end = clean.indexOf("/", start);
@@ -302,7 +310,7 @@ export class SimulatedDisk {
   }
 }
 
-/** One change, in a form that can be made again on another disk. */
+/** A recorded change that can be replayed on another disk. */
 export type RecordedChange = (
   fileSystem: SimulatedFileSystem,
   files: Map<number, OpenFile>,
@@ -377,7 +385,7 @@ export class SimulatedFileSystem implements FileSystem {
     }
     assert(
       posix.dirname(paths.from) === posix.dirname(paths.to),
-      "the simulated disk renames within one directory",
+      "the simulated disk supports renames only within one directory",
     );
     this.#changeNames(posix.dirname(paths.to), "rename", [
       { name: posix.basename(paths.from), node: null },
@@ -637,7 +645,7 @@ function setName(names: Map<string, Node>, name: string, node: Node | null): voi
   else names.set(name, node);
 }
 
-/** The questions that a change gives rise to. */
+/** Splits a change into the parts that a power loss can keep or drop independently. */
 function parts(node: Node, change: Write | Truncation | NameChange): UnsyncedChange[] {
   const base = { order: change.order, path: node.path, sector: 0 };
   if ("names" in change) return [{ ...base, kind: "name" }];
@@ -652,7 +660,7 @@ function parts(node: Node, change: Write | Truncation | NameChange): UnsyncedCha
   return requested;
 }
 
-/** The part of a write that falls into its n-th sector. */
+/** Returns the byte range of a write that falls into its n-th sector. */
 function sectorRange(write: Write, sector: number): { from: number; to: number } {
   const start = (Math.floor(write.offset / SECTOR_BYTES) + sector) * SECTOR_BYTES;
   return {

@@ -1,9 +1,9 @@
 /**
- * Crash-state enumeration (docs/spec/reliability.md 4, level L2): the disk operations of a scripted
- * member are recorded; after each of them the power fails, and each legal state of the disk is
- * built: everything unsynced lost, everything kept, each single change lost or kept, and random
- * subsets, a write torn at every sector. From each state the member starts again, and what it
- * promised must be there (P1, P4); a second crash while it starts must do no harm.
+ * Crash-state enumeration (docs/spec/reliability.md 4, level L2). Records the disk operations of a
+ * scripted member, simulates a power loss after each one, and builds the possible disk states: all
+ * unsynced changes lost, all kept, each single change lost or kept, and random subsets, with writes
+ * torn at every sector. The member restarts from each state and must find everything it
+ * acknowledged (P1, P4), even after a second crash during startup.
  */
 
 import assert from "node:assert/strict";
@@ -32,7 +32,7 @@ const segmentBytes = 2048;
 interface Batch {
   readonly entries: readonly raftpb.Entry[];
   readonly hardState: raftpb.HardState | null;
-  /** Not 0: a leader's snapshot up to there took the place of the log. */
+  /** If nonzero, a leader snapshot at this index replaced the log. */
   readonly replacedTo: number;
 }
 
@@ -44,10 +44,10 @@ const confState = {
   autoLeave: false,
 };
 
-/** What holds once the first `position` recorded changes have been made. */
+/** The guarantees that hold after the first `position` recorded changes. */
 interface Promise1 {
   readonly position: number;
-  /** Batches that were acknowledged, and that were handed to the log at all. */
+  /** The number of batches acknowledged, and the number appended to the WAL. */
   readonly acknowledged: number;
   readonly appended: number;
 }
@@ -66,7 +66,7 @@ function freshDisk(): SimulatedDisk {
 }
 
 /**
- * Some 25 batches with snapshots of the log and of a leader, segment cuts, overwritten entries,
+ * Runs about 25 batches, with local and leader snapshots, segment cuts, overwritten entries,
  * releases and purges.
  */
 async function script(seed: number): Promise<Run> {
@@ -126,7 +126,7 @@ async function script(seed: number): Promise<Run> {
       files.purge(2);
     }
     if (random.chance(1, 5)) {
-      // Into the uncommitted tail, or behind it.
+      // The snapshot index is within the uncommitted tail or past it.
       last = snapshot = commit = commit + 1 + random.below(last - commit + 5);
       const at = { index: snapshot, term: ++term };
       const state = { term, vote: 0n, commit };
@@ -170,7 +170,10 @@ function text(entry: raftpb.Entry): string {
   return `${entry.Index}/${entry.Term}:${bytesToHex(entry.Data ?? new Uint8Array(0))}`;
 }
 
-/** The logs that may be found: the acknowledged one, and each step from there to the last batch. */
+/**
+ * Returns the valid recovered logs: the acknowledged log and every later state up to the last
+ * batch.
+ */
 function legalLogs(run: Run, at: Promise1): string[][] {
   let log: string[] = [];
   const logs: string[][] = [];
@@ -227,7 +230,7 @@ function replay(run: Run, count: number): SimulatedDisk {
   return disk;
 }
 
-/** The ways in which the unsynced changes may come out. */
+/** Yields combinations of unsynced changes that may survive. */
 function* variants(
   changes: readonly UnsyncedChange[],
   random: SeededRandom,
@@ -237,7 +240,7 @@ function* variants(
   yield ["all lost", () => false];
   if (changes.length === 0) return;
   yield ["all kept", () => true];
-  // The zeros of a segment that is being prepared fill many sectors; a few of them are enough.
+  // Zero-filling a new segment touches many sectors, so a sample is enough.
   const singles =
     changes.length <= 12 ? changes : changes.filter(() => random.chance(12, changes.length));
   for (const one of singles) {
@@ -250,7 +253,7 @@ function* variants(
   }
 }
 
-test("a member finds all it promised in every state that a power loss can leave", async () => {
+test("a member recovers all acknowledged data from every state that a power loss can leave", async () => {
   let states = 0;
   let secondCrashes = 0;
   for (const seed of SEEDS) {
@@ -259,7 +262,7 @@ test("a member finds all it promised in every state that a power loss can leave"
     let next = 0;
     let at: Promise1 | null = null;
     for (let position = 0; position <= run.changes.length; position++) {
-      // Several promises may come between the same two changes; the last one holds.
+      // If several guarantees were recorded between the same two changes, the last one applies.
       while (next < run.promises.length && run.promises[next]!.position <= position) {
         at = run.promises[next++]!;
       }
@@ -270,7 +273,7 @@ test("a member finds all it promised in every state that a power loss can leave"
         disk.powerLoss(keeps);
         states++;
         if (at === null) {
-          // Before the first promise there may be no log, but never half of one.
+          // Before the first guarantee, the WAL may be missing but never incomplete.
           if (Wal.exists({ fileSystem: disk.fileSystem(), directory })) start(disk).wal.close();
           continue;
         }
@@ -295,10 +298,11 @@ test("a member finds all it promised in every state that a power loss can leave"
           throw new Error(`${where}: the start is refused: ${String(error)}`, { cause: error });
         }
         check(run, at, found, where);
-        // And it can go on.
+        // The recovered WAL accepts further appends.
         const index = found.snapshotIndex + found.entries.length + 1;
         const term = (found.hardState?.term ?? 0) + 1;
-        // Far enough to pass every snapshot whose record a crash has left without its hard state.
+        // Append enough to pass any snapshot whose record survived the crash without its hard
+        // state.
         const entries = Array.from({ length: 20 }, (_, i) => ({
           Type: 0,
           Term: term,

@@ -7,7 +7,7 @@ import { Wal } from "./wal.ts";
 
 const directory = "/wal";
 
-test("the end of a log is found while its member holds it", () => {
+test("the last index can be read while a member has the WAL locked", () => {
   const fileSystem = new MemoryFileSystem();
   const metadata = new Uint8Array([8, 1, 16, 2]);
   const wal = Wal.create({ fileSystem, directory, metadata, segmentBytes: 4096 });
@@ -23,7 +23,7 @@ test("the end of a log is found while its member holds it", () => {
   wal.close();
 });
 
-test("a log that is damaged for good is not waited for", () => {
+test("a permanently corrupt WAL throws instead of waiting", () => {
   const fileSystem = new MemoryFileSystem();
   fileSystem.makeDirectory(directory);
   assert.throws(() => lastIndexOfRunningLog({ fileSystem, directory }), CorruptionError);

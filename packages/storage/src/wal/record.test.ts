@@ -6,7 +6,7 @@ import type { OpenFile } from "../file-system.ts";
 import { RecordType, RecordWriter } from "./record.ts";
 import { SegmentReader } from "./segment-reader.ts";
 
-/** A log of one Go member: docs/spec/disk-format.md 3.4, up to its last whole record there. */
+/** The Go member's WAL dump from docs/spec/disk-format.md 3.4, up to its last complete record. */
 const dump = [
   "0400000000000084 0804100000000000",
   "2000000000000000 080110bb81c7fc05",
@@ -47,7 +47,7 @@ function fileOf(bytes: Uint8Array): OpenFile {
   };
 }
 
-/** The records of the dump, as this package writes them. */
+/** Writes the records of the dump with this package's RecordWriter. */
 function writeDump(): RecordWriter {
   const writer = new RecordWriter({ crc: 0, capacityBytes: 16 });
   writer.checksum();
@@ -69,7 +69,7 @@ function writeDump(): RecordWriter {
   return writer;
 }
 
-test("RecordWriter writes the bytes of a Go member's log", () => {
+test("RecordWriter writes the same bytes as Go etcd", () => {
   const writer = writeDump();
   assert.equal(writer.length, 0x100);
   const hex = bytesToHex(writer.bytes.subarray(0, writer.length));
@@ -99,7 +99,7 @@ test("SegmentReader reads the records of a Go member's log and their checksums",
   ]);
 });
 
-test("RecordWriter pads every record size to eight and says so in the length field", () => {
+test("RecordWriter pads records to a multiple of 8 bytes and encodes the padding in the length field", () => {
   const tops = new Map<number, number>();
   for (let length = 0; length < 24; length++) {
     const writer = new RecordWriter({ crc: 0x0fff_ffff, capacityBytes: 16 });
@@ -116,7 +116,7 @@ test("RecordWriter pads every record size to eight and says so in the length fie
   );
 });
 
-test("RecordWriter writes counters beyond 32 bits and what the codec writes for any entry", () => {
+test("RecordWriter encodes entries like the codec, including values above 32 bits", () => {
   const entries: raftpb.Entry[] = [
     { Type: 0, Term: 0, Index: 0, Data: null },
     { Type: 0, Term: 127, Index: 128, Data: new Uint8Array(0) },
@@ -137,7 +137,7 @@ test("RecordWriter writes counters beyond 32 bits and what the codec writes for 
   }
 });
 
-test("RecordWriter writes a vote of all 64 bits", () => {
+test("RecordWriter writes a full 64-bit vote", () => {
   const state = { term: 3, vote: 0xffff_ffff_ffff_fffen, commit: 2 ** 40 };
   const writer = new RecordWriter({ crc: 0, capacityBytes: 16 });
   writer.state(state);

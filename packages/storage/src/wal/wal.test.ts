@@ -96,7 +96,7 @@ function asyncSync(wal: Wal): Promise<void> {
 
 const firstSegment = "0000000000000000-0000000000000000.wal";
 
-test("Wal.create() leaves a whole log or none, whatever a power loss keeps", () => {
+test("Wal.create() leaves a complete WAL or none after a power loss", () => {
   for (let seed = 1; seed <= 60; seed++) {
     const random = new SeededRandom(seed);
     const disk = freshDisk();
@@ -116,7 +116,7 @@ test("Wal.create() leaves a whole log or none, whatever a power loss keeps", () 
   }
 });
 
-test("Wal.create() takes an empty directory and refuses one that holds anything", () => {
+test("Wal.create() accepts an empty directory and rejects a non-empty one", () => {
   const disk = freshDisk();
   const fileSystem = disk.fileSystem();
   fileSystem.makeDirectory(directory);
@@ -130,7 +130,7 @@ test("Wal.create() takes an empty directory and refuses one that holds anything"
   assert.deepEqual(names(other), ["precious"]);
 });
 
-test("Wal.open() gives back metadata, state and entries", () => {
+test("Wal.open() returns the metadata, hard state and entries", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 3), state(2));
@@ -144,7 +144,7 @@ test("Wal.open() gives back metadata, state and entries", () => {
   assert.deepEqual(opened.entries[3], { Type: 2, Term: 2, Index: 4, Data: null });
 });
 
-test("Wal.open() lets a later entry replace the one of its index and all behind it", () => {
+test("Wal.open() lets a later entry replace the entry at its index and all following ones", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 4), state(1));
@@ -154,7 +154,7 @@ test("Wal.open() lets a later entry replace the one of its index and all behind 
   assert.equal(shape(open(disk).entries), "1/1 2/1 3/1 4/1 5/1 6/2");
 });
 
-test("Wal.open() refuses a gap, a missing snapshot record, and another term", () => {
+test("Wal.open() rejects a gap, a missing snapshot record and a term mismatch", () => {
   const disk = freshDisk();
   let wal = create(disk);
   save(wal, entries(1, 3), state(3));
@@ -176,7 +176,7 @@ test("Wal.open() refuses a gap, a missing snapshot record, and another term", ()
   );
 });
 
-test("a commit that moves alone asks for no sync and rides with the next batch", () => {
+test("a commit index change alone needs no sync and is written with the next batch", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 3), state(0));
@@ -199,10 +199,10 @@ test("a commit that moves alone asks for no sync and rides with the next batch",
   assert.equal(syncs(), before + 4, "a snapshot record is synced");
   save(wal, [], state(4, 2, 7n));
   wal.close();
-  assert.deepEqual(open(disk).hardState, state(4, 2, 7n), "close() writes what is held back");
+  assert.deepEqual(open(disk).hardState, state(4, 2, 7n), "close() writes the buffered state");
 });
 
-test("a batch has its entries before its state, and no state record without change", () => {
+test("a batch writes entries before the hard state, and omits an unchanged hard state", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 2), state(1));
@@ -216,7 +216,7 @@ test("a batch has its entries before its state, and no state record without chan
   );
 });
 
-test("a full segment is followed by one that begins with crc, metadata and state", () => {
+test("a new segment starts with crc, metadata and state records", () => {
   for (const isAsync of [false, true]) {
     const disk = freshDisk();
     const wal = create(disk);
@@ -245,7 +245,7 @@ test("a full segment is followed by one that begins with crc, metadata and state
   }
 });
 
-test("syncAsync() cuts segments too, and batches that come meanwhile go into the next", async () => {
+test("syncAsync() also cuts segments, and batches appended during a cut go into the next segment", async () => {
   const disk = freshDisk();
   const wal = create(disk);
   const finished: number[] = [];
@@ -259,7 +259,7 @@ test("syncAsync() cuts segments too, and batches that come meanwhile go into the
       assert.equal(error, null);
       finished.push(done);
     });
-    assert.equal(finished.includes(done), false, "never before the call returns");
+    assert.equal(finished.includes(done), false, "the callback never runs synchronously");
     if (round % 7 === 0) await asyncSync(wal);
   }
   await asyncSync(wal);
@@ -274,7 +274,7 @@ test("syncAsync() cuts segments too, and batches that come meanwhile go into the
   opened.wal.close();
 });
 
-test("a start fills little room, and the segments behind it have twice as much each", async () => {
+test("the first segment is preallocated small, and each later one doubles in size", async () => {
   const disk = freshDisk();
   const wal = create(disk, 10_000_000);
   const first = content(disk, firstSegment).length;
@@ -293,7 +293,7 @@ test("a start fills little room, and the segments behind it have twice as much e
   wal.close();
 });
 
-test("the next segment is filled with zeros ahead of its use", async () => {
+test("the next segment is zero-filled in advance", async () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 8, 300), state(1));
@@ -313,7 +313,7 @@ test("the next segment is filled with zeros ahead of its use", async () => {
   wal.close();
 });
 
-test("a second opener is refused while the first one holds the log", () => {
+test("a second open is rejected while the WAL is locked", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 3), state(1));
@@ -330,7 +330,7 @@ test("a second opener is refused while the first one holds the log", () => {
   open(disk).wal.close();
 });
 
-/** A log of several segments whose snapshots allow a start in the middle. */
+/** Creates a WAL of several segments, with snapshots that allow opening it in the middle. */
 function longLog(disk: SimulatedDisk): Wal {
   const wal = create(disk);
   for (let first = 1; first <= 91; first += 10) {
@@ -343,14 +343,14 @@ function longLog(disk: SimulatedDisk): Wal {
   return wal;
 }
 
-test("release() and purgeSegments() remove only what no start needs and nobody holds", () => {
+test("release() and purgeSegments() remove only unlocked segments that recovery does not need", () => {
   const disk = freshDisk();
   const wal = longLog(disk);
   const all = names(disk).filter((name) => name.endsWith(".wal"));
   assert.ok(all.length > 4);
   const purge = (keep: number): string[] =>
     purgeSegments({ fileSystem: disk.fileSystem(), directory, keep });
-  assert.deepEqual(purge(1), [], "everything is held");
+  assert.deepEqual(purge(1), [], "all segments are locked");
   wal.release(66);
   const removed = purge(2);
   assert.ok(removed.length > 0 && removed.length < all.length - 1);
@@ -373,7 +373,7 @@ test("purgeSegments() keeps the given number of newest segments", () => {
   assert.deepEqual(removed, all.slice(0, -3));
 });
 
-test("a log whose first segments are gone adopts the checksum it starts with", () => {
+test("a WAL without its first segments adopts the checksum of the first remaining one", () => {
   const disk = freshDisk();
   longLog(disk).close();
   const segments = listSegments(disk.fileSystem(), directory);
@@ -383,7 +383,7 @@ test("a log whose first segments are gone adopts the checksum it starts with", (
   opened.wal.close();
 });
 
-test("a start across a hole in the sequence of segments is refused, one behind it is not", () => {
+test("opening before a missing segment is rejected, but opening after it succeeds", () => {
   const disk = freshDisk();
   longLog(disk).close();
   const segments = listSegments(disk.fileSystem(), directory);
@@ -394,11 +394,11 @@ test("a start across a hole in the sequence of segments is refused, one behind i
   assert.ok(found.snapshots.length > 0);
   assert.ok(
     found.snapshots.every(({ index }) => index >= behind),
-    "only what a start can use",
+    "only snapshots after the missing segment are listed",
   );
 });
 
-test("one changed byte in an earlier segment is found", () => {
+test("one corrupt byte in an earlier segment is detected", () => {
   const disk = freshDisk();
   longLog(disk).close();
   disk.damage(`${directory}/${firstSegment}`, { offset: 400, mask: 1 });
@@ -413,7 +413,7 @@ test("one changed byte in an earlier segment is found", () => {
   }
 });
 
-test("readWalSnapshots() leaves out records above the commit index", () => {
+test("readWalSnapshots() omits records above the commit index", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 9), state(5));
@@ -426,7 +426,7 @@ test("readWalSnapshots() leaves out records above the commit index", () => {
   assert.deepEqual(found.hardState, state(5));
 });
 
-test("a record cut at any byte is repaired once, with a copy of the file", () => {
+test("a record truncated at any byte is repaired once, with a backup of the file", () => {
   for (let cut = 1; cut <= 40; cut++) {
     const disk = freshDisk();
     const wal = create(disk);
@@ -453,7 +453,7 @@ test("a record cut at any byte is repaired once, with a copy of the file", () =>
   }
 });
 
-test("a changed byte in the last record, with no sector missing, is refused and left alone", () => {
+test("a corrupt byte in the last record, with no missing sector, is rejected without repair", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 5), state(1));
@@ -473,7 +473,7 @@ function zeroSector(disk: SimulatedDisk, path: string, at: number): void {
   file.close();
 }
 
-test("a missing sector is repaired in the last segment and refused in an earlier one", () => {
+test("a missing sector is repaired in the last segment but rejected in an earlier one", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 2, 2000), state(1));
@@ -494,7 +494,7 @@ test("a missing sector is repaired in the last segment and refused in an earlier
   assert.throws(() => open(disk), CorruptionError);
 });
 
-test("what a torn batch left in later sectors is removed, and appending works", () => {
+test("remnants of a torn batch in later sectors are removed, and appending works", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 3), state(1));
@@ -510,7 +510,7 @@ test("what a torn batch left in later sectors is removed, and appending works", 
   assert.equal(shape(open(disk).entries), "1/1 2/1 3/1 4/1");
 });
 
-test("two different metadata records are refused", () => {
+test("conflicting metadata records are rejected", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 14, 300), state(1));
@@ -524,7 +524,8 @@ test("two different metadata records are refused", () => {
   });
   save(foreign, entries(1, 14, 300), state(1));
   foreign.close();
-  // Without a running checksum the second segment is adopted as it is, so only the metadata tells.
+  // Without a running checksum the second segment's CRC is adopted, so only the metadata reveals
+  // the mismatch.
   const second = "0000000000000001-000000000000000f.wal";
   const mixed = freshDisk();
   const fileSystem = mixed.fileSystem();
@@ -544,7 +545,7 @@ test("two different metadata records are refused", () => {
 
 for (const isAsync of [false, true]) {
   const how = isAsync ? "syncAsync()" : "sync()";
-  test(`${how}: a failed write or sync ends the log for good`, async () => {
+  test(`${how}: a failed write or sync fails the WAL permanently`, async () => {
     for (const operation of ["write", "sync"] as const) {
       const disk = freshDisk();
       const wal = create(disk);
@@ -582,7 +583,7 @@ for (const isAsync of [false, true]) {
   });
 }
 
-test("close() during a sync lets it settle, then writes what is held back and frees the lock", async () => {
+test("close() waits for a pending sync, then writes buffered records and releases the lock", async () => {
   const settle: (() => void)[] = [];
   const disk = new SimulatedDisk({ defer: (callback) => settle.push(callback) });
   disk.fileSystem().makeDirectory("/data/member");
@@ -604,7 +605,7 @@ test("close() during a sync lets it settle, then writes what is held back and fr
   assert.deepEqual(opened.hardState, state(2));
 });
 
-test("every failing operation during a cut ends the log", () => {
+test("any failed operation during a segment cut fails the WAL", () => {
   for (let countdown = 0; countdown < 8; countdown++) {
     const disk = freshDisk();
     const wal = create(disk);
@@ -624,7 +625,7 @@ test("every failing operation during a cut ends the log", () => {
     if (failed) assert.throws(() => wal.sync(), { code: "closed" });
     wal.close();
     disk.processExit();
-    // The batch was synced before the cut began, or was never acknowledged.
+    // The batch was either synced before the cut started or never acknowledged.
     const opened = open(disk);
     const last = opened.entries.at(-1)!.Index;
     assert.ok(countdown === 0 ? last >= 12 : last === 14, `countdown ${countdown}, last ${last}`);
@@ -632,7 +633,7 @@ test("every failing operation during a cut ends the log", () => {
   }
 });
 
-test("after a failed sync, what a new start reads is durable before it is promised", () => {
+test("after a failed sync, reopening makes the recovered records durable before returning them", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 2), state(1));
@@ -640,7 +641,7 @@ test("after a failed sync, what a new start reads is durable before it is promis
   disk.fault = (operation) => (operation === "sync" ? { systemCode: "EIO" } : null);
   assert.throws(() => wal.sync());
   disk.fault = null;
-  // The page cache still shows the batch, although the disk never got it.
+  // The batch is still in the page cache, although it never reached the disk.
   disk.processExit();
   const opened = open(disk);
   assert.equal(shape(opened.entries), "1/1 2/1 3/1");
@@ -650,13 +651,13 @@ test("after a failed sync, what a new start reads is durable before it is promis
   assert.deepEqual(again.hardState, state(1, 2));
 });
 
-/** Leaves this much room for all that is written from now on. */
+/** Limits the disk's capacity so that `freeBytes` remain free. */
 function fill(disk: SimulatedDisk, freeBytes = 0): void {
   disk.fault = null;
   disk.capacityBytes = disk.usedBytes + freeBytes;
 }
 
-test("Wal.open() needs no room on a full disk, and what it reads is durable", () => {
+test("Wal.open() works on a full disk, and the recovered records are durable", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 2), state(1));
@@ -676,12 +677,12 @@ test("Wal.open() needs no room on a full disk, and what it reads is durable", ()
   assert.equal(shape(open(disk).entries), "1/1 2/1 3/1 4/1");
 });
 
-test("a log takes at most half of the room ahead of its use, at a start and behind it", async () => {
+test("the WAL preallocates at most half of the free space, at startup and later", async () => {
   const disk = freshDisk();
   const wal = create(disk, 64_000_000);
   save(wal, entries(1, 2), state(1));
   wal.close();
-  // Its records need some hundred bytes, and a start would fill 4 MB behind them.
+  // The records take a few hundred bytes, and startup would preallocate 4 MB after them.
   disk.fileSystem().open(`${directory}/${firstSegment}`, "write").truncate(1000);
   fill(disk, 4_001_000);
   const { wal: started } = Wal.open({
@@ -703,7 +704,7 @@ test("a log takes at most half of the room ahead of its use, at a start and behi
   started.close();
 });
 
-test("Wal.open() repairs a torn tail without a copy where the disk is full", () => {
+test("Wal.open() repairs a torn tail without a backup if the disk is full", () => {
   const disk = freshDisk();
   const wal = create(disk);
   save(wal, entries(1, 3), state(1));
@@ -721,7 +722,7 @@ test("Wal.open() repairs a torn tail without a copy where the disk is full", () 
   assert.deepEqual(names(disk), [firstSegment]);
 });
 
-test("every changed byte of a small log is repaired or refused, never believed", () => {
+test("every corrupt byte of a small WAL is repaired or rejected, never accepted", () => {
   const build = (): SimulatedDisk => {
     const disk = freshDisk();
     const wal = create(disk, 2048);
@@ -767,14 +768,14 @@ test("every changed byte of a small log is repaired or refused, never believed",
   assert.equal(outcomes.harmless, 0, JSON.stringify(outcomes));
 });
 
-test("Wal.open() refuses a length that one flipped bit made zero, where records follow", () => {
+test("Wal.open() rejects a length zeroed by a bit flip if more records follow", () => {
   const disk = freshDisk();
   const wal = create(disk);
   // Frames of 64 bytes.
   save(wal, entries(1, 40, 46), state(1));
   wal.close();
   const before = records(disk.fileSystem());
-  // The length of such a record has one bit set, and no padding bit beside it.
+  // Find a record whose length field has exactly one bit set, and so no padding bits.
   const victim = before.find(({ type, offset }) => {
     const size = new DataView(content(disk, firstSegment).buffer).getBigUint64(offset, true);
     return type === 2 && offset % 512 < 400 && size > 0n && (size & (size - 1n)) === 0n;
@@ -785,7 +786,7 @@ test("Wal.open() refuses a length that one flipped bit made zero, where records 
   assert.throws(() => open(disk), { name: "CorruptionError", offset: victim.offset });
 });
 
-test("Wal.open() refuses a record whose last byte became zero, where its sector goes on", () => {
+test("Wal.open() rejects a record whose last byte was zeroed if more data follows in its sector", () => {
   for (let fillerBytes = 200; fillerBytes < 800; fillerBytes += 8) {
     const disk = freshDisk();
     const wal = create(disk);

@@ -17,7 +17,7 @@ function stored(backend: MemoryBackend): string[] {
   return keys;
 }
 
-test("activate() raises an alarm, and answers the same when it is raised already", () => {
+test("activate() raises an alarm and is idempotent", () => {
   const backend = new MemoryBackend();
   const alarms = new Alarms({ backend });
   const alarm = { memberID: 7n, alarm: NOSPACE };
@@ -29,7 +29,7 @@ test("activate() raises an alarm, and answers the same when it is raised already
   assert.deepEqual(stored(backend), ["08071001"]);
 });
 
-test("activate() of NONE changes nothing and answers nothing", () => {
+test("activate() of NONE changes nothing and returns no alarms", () => {
   const backend = new MemoryBackend();
   const alarms = new Alarms({ backend });
   assert.deepEqual(alarms.activate({ memberID: 7n, alarm: NONE }), []);
@@ -37,7 +37,7 @@ test("activate() of NONE changes nothing and answers nothing", () => {
   assert.deepEqual(stored(backend), []);
 });
 
-test("deactivate() takes exactly one; member 0 is no wildcard (77)", () => {
+test("deactivate() removes exactly one alarm, and member 0 is not a wildcard", () => {
   const backend = new MemoryBackend();
   const alarms = new Alarms({ backend });
   alarms.activate({ memberID: 7n, alarm: NOSPACE });
@@ -53,7 +53,7 @@ test("deactivate() takes exactly one; member 0 is no wildcard (77)", () => {
   assert.deepEqual(stored(backend), []);
 });
 
-test("list() gives all or one type, in a fixed order, whatever order they were raised in", () => {
+test("list() returns all alarms or those of one type, in an order independent of activation", () => {
   const alarms = new Alarms({ backend: new MemoryBackend() });
   const big = (1n << 64n) - 1n;
   alarms.activate({ memberID: big, alarm: CORRUPT });
@@ -77,7 +77,7 @@ test("alarms survive a restart and are replaced by reload()", () => {
   assert.deepEqual(alarms.list(NONE), []);
 });
 
-test("a stored alarm that cannot be read is corruption", () => {
+test("an undecodable stored alarm is reported as corruption", () => {
   const backend = new MemoryBackend();
   backend.put("alarm", utf8ToBytes("\x08"), EMPTY_BYTES);
   assert.throws(() => new Alarms({ backend }), CorruptionError);

@@ -36,16 +36,16 @@ function alarm(h: StoreHarness, action: number, type: number, memberID = MEMBER)
 
 // Puts and deletes ---------------------------------------------------------------------------
 
-test("apply() of a put answers the new revision, and the previous pair if asked", () => {
+test("apply() of a put returns the new revision, and the previous pair if requested", () => {
   const h = new StoreHarness();
   assert.equal(h.put("k", "1", { prevKv: true }).prevKv, null);
   assert.equal(show(h.put("k", "2", { prevKv: true }).prevKv!), "k=1@2");
   const outcome = h.apply({ put: { key: bytes("k"), value: bytes("2") } });
-  assert.equal(outcome.response!.revision, 4, "an equal value is a write, too");
+  assert.equal(outcome.response!.revision, 4, "putting the same value still creates a revision");
   assert.equal(h.range("k").kvs[0]!.version, 3);
 });
 
-test("apply() keeps create_revision and version until a delete, and restarts them after it", () => {
+test("apply() tracks create_revision and version until a delete resets them", () => {
   const h = new StoreHarness();
   h.put("k", "1"); // 2
   h.put("k", "2"); // 3
@@ -57,7 +57,7 @@ test("apply() keeps create_revision and version until a delete, and restarts the
   assert.deepEqual([after.createRevision, after.version, after.modRevision], [5, 1, 5]);
 });
 
-test("apply() of a put with ignore_value or ignore_lease copies from the key that exists", () => {
+test("apply() of a put with ignore_value or ignore_lease copies from the existing key", () => {
   const h = new StoreHarness();
   const put = { key: bytes("k"), ignoreValue: true };
   assert.equal(h.apply({ put }).error?.code, "KeyNotFound");
@@ -76,7 +76,7 @@ test("apply() of a put with ignore_value or ignore_lease copies from the key tha
   assert.equal(h.apply({ put }).error?.code, "KeyNotFound");
 });
 
-test("apply() of a delete counts, returns previous pairs in order, and may change nothing", () => {
+test("apply() of a delete returns the count and the previous pairs in order, and may be a no-op", () => {
   const h = new StoreHarness();
   for (const key of ["c", "a", "b", "d"]) h.put(key, key);
   const response = h.delete("a", "d", true);
@@ -92,7 +92,7 @@ test("apply() of a delete counts, returns previous pairs in order, and may chang
 
 // Leases -------------------------------------------------------------------------------------
 
-test("apply() refuses a put with an unknown lease, and changes nothing", () => {
+test("apply() rejects a put with an unknown lease and changes nothing", () => {
   const h = new StoreHarness();
   const outcome = h.apply({ put: { key: bytes("k"), lease: 9n } });
   assert.deepEqual([outcome.error?.code, outcome.response], ["LeaseNotFound", null]);
@@ -100,7 +100,7 @@ test("apply() refuses a put with an unknown lease, and changes nothing", () => {
   assert.equal(h.range("k").count, 0);
 });
 
-test("apply() names the unknown lease first for a put, the missing key first inside a txn", () => {
+test("apply() reports an unknown lease first for a put, but a missing key first in a txn", () => {
   const h = new StoreHarness();
   const put = { key: bytes("missing"), lease: 9n, ignoreValue: true };
   assert.equal(h.apply({ put }).error?.code, "LeaseNotFound");
@@ -108,7 +108,7 @@ test("apply() names the unknown lease first for a put, the missing key first ins
   assert.equal(h.apply({ txn }).error?.code, "KeyNotFound");
 });
 
-test("apply() moves a key to the lease of its last put, and off it with lease 0", () => {
+test("apply() attaches a key to the lease of its last put, and detaches it for lease 0", () => {
   const h = new StoreHarness();
   h.grant(1n);
   h.grant(-2n);
@@ -121,7 +121,7 @@ test("apply() moves a key to the lease of its last put, and off it with lease 0"
   h.put("deleted", "v");
   const revision = h.store.revision;
   h.revoke(1n);
-  assert.equal(h.store.revision, revision, "no key was left on it");
+  assert.equal(h.store.revision, revision, "no key was still attached to the lease");
   h.reopen();
   h.revoke(-2n);
   assert.deepEqual(
@@ -146,7 +146,7 @@ test("apply() of a revoke deletes all keys in one revision, in key order", () =>
   assert.equal(h.apply({ put: { key: bytes("k"), lease: 7n } }).error?.code, "LeaseNotFound");
 });
 
-test("apply() of a grant raises short TTLs and refuses what it must", () => {
+test("apply() of a grant raises short TTLs to the minimum and rejects invalid grants", () => {
   const h = new StoreHarness();
   for (const ttl of [0, -5, 1]) assert.equal(h.grant(BigInt(ttl + 10), ttl).TTL, 2);
   const grant = (ID: bigint, TTL: number) => h.apply({ leaseGrant: { ID, TTL } }).error?.code;
@@ -156,9 +156,9 @@ test("apply() of a grant raises short TTLs and refuses what it must", () => {
   assert.equal(h.store.revision, 1);
 });
 
-// Order of the layers --------------------------------------------------------------------------
+// Order of checks ------------------------------------------------------------------------------
 
-test("apply() under NOSPACE refuses what grows and lets the rest through", () => {
+test("apply() under NOSPACE rejects only requests that grow the store", () => {
   const h = new StoreHarness();
   h.grant(7n);
   h.put("k", "v", { lease: 7n });
@@ -175,13 +175,13 @@ test("apply() under NOSPACE refuses what grows and lets the rest through", () =>
   assert.equal(h.apply({ deleteRange: { key: bytes("k") } }).error, null);
   assert.equal(h.apply({ compaction: { revision: 2 } }).error, null);
   assert.equal(h.apply({ leaseRevoke: { ID: 7n } }).error, null);
-  assert.deepEqual(alarm(h, DEACTIVATE, NOSPACE, 0n), [], "member 0 is no wildcard");
+  assert.deepEqual(alarm(h, DEACTIVATE, NOSPACE, 0n), [], "member 0 is not a wildcard");
   assert.equal(h.apply({ put: { key: bytes("x") } }).error?.code, "NoSpace");
   assert.deepEqual(alarm(h, DEACTIVATE, NOSPACE), [`${MEMBER}:1`]);
   assert.equal(h.apply({ put: { key: bytes("x") } }).error, null);
 });
 
-test("apply() under CORRUPT refuses every change of keys and leases; reads go on", () => {
+test("apply() under CORRUPT rejects all key and lease changes, but local reads still work", () => {
   const h = new StoreHarness();
   h.grant(7n);
   h.put("k", "v");
@@ -203,7 +203,7 @@ test("apply() under CORRUPT refuses every change of keys and leases; reads go on
   assert.deepEqual(alarm(h, ACTIVATE, NONE), []);
 });
 
-test("apply() over the quota carries the request out and reports no space", () => {
+test("apply() over the quota executes the request and reports NoSpace", () => {
   const h = new StoreHarness({ quotaBackendBytes: 1_000_000 });
   const plain = new StoreHarness({ quotaBackendBytes: -1 });
   h.backend.sizeBytes = 999_900;
@@ -224,12 +224,12 @@ test("apply() over the quota carries the request out and reports no space", () =
   assert.deepEqual([fine.error, fine.raiseNoSpace], [null, false]);
   assert.ok(!h.store.fitsQuota(300));
   assert.ok(h.store.fitsQuota(0));
-  // A request that fails raises nothing.
+  // A failed request does not raise the alarm.
   const failed = h.apply({ put: { key: bytes("z"), lease: 99n } });
   assert.deepEqual([failed.error?.code, failed.raiseNoSpace], ["LeaseNotFound", false]);
 });
 
-test("apply() counts the cost of requests as etcd does", () => {
+test("apply() computes request costs as etcd does", () => {
   const h = new StoreHarness({ quotaBackendBytes: 10_000 });
   h.backend.sizeBytes = 9000;
   assert.ok(h.store.fitsQuota(999));
@@ -242,7 +242,7 @@ test("apply() counts the cost of requests as etcd does", () => {
   );
 });
 
-// The marker ---------------------------------------------------------------------------------
+// Applied index ------------------------------------------------------------------------------
 
 test("apply() stores the index and term of every entry, failed and empty ones included", () => {
   const h = new StoreHarness();
@@ -260,7 +260,7 @@ test("apply() stores the index and term of every entry, failed and empty ones in
   assert.deepEqual([h.store.appliedIndex, h.store.appliedTerm], [4, 2]);
 });
 
-test("apply() of an entry that the backend holds changes neither keys, leases nor alarms", () => {
+test("apply() of an already applied entry does not change keys, leases or alarms", () => {
   const h = new StoreHarness();
   const encode = etcdserverpb.encodeInternalRaftRequest;
   const log: [Uint8Array | null, number][] = [
@@ -284,10 +284,10 @@ test("apply() of an entry that the backend holds changes neither keys, leases no
   assert.deepEqual(h.hashKv(0), hash);
   assert.equal(h.store.appliedIndex, 6);
   assert.equal(h.store.alarms.list(0).length, 1);
-  assert.equal(h.apply({ leaseRevoke: { ID: 7n } }).error, null, "the lease is there once");
+  assert.equal(h.apply({ leaseRevoke: { ID: 7n } }).error, null, "the lease exists exactly once");
 });
 
-test("apply() of a replayed setter does not undo what later entries set", () => {
+test("apply() of a replayed attribute or version entry does not undo later entries", () => {
   const h = new StoreHarness();
   addMember(h, 5n, "http://a:1");
   const attributes = { memberID: 5n, memberAttributes: { name: "m", clientUrls: ["http://c:1"] } };
@@ -313,7 +313,7 @@ function v2(method: string, path: string, value: string): Uint8Array {
   ]);
 }
 
-test("apply() of v2 forms sets attributes, the cluster version and keys", () => {
+test("apply() of v2 requests sets attributes, the cluster version and keys", () => {
   const h = new StoreHarness();
   addMember(h, MEMBER, "http://a:1");
   const path = `/0/members/${MEMBER.toString(16)}/attributes`;
@@ -325,11 +325,11 @@ test("apply() of v2 forms sets attributes, the cluster version and keys", () => 
   assert.equal(h.applyData(v2("SYNC", "", "")).error, null);
   const { keyspace } = h.applyData(v2("PUT", "/1/k", "v"));
   assert.ok(keyspace !== null && !(keyspace instanceof Error));
-  // The member, its attributes and the version came before.
+  // The member, its attributes and the version used the first three indexes.
   assert.deepEqual([keyspace.node.value, keyspace.node.modifiedIndex], ["v", 4]);
 });
 
-test("apply() leaves out v2 forms about the cluster that no member writes", () => {
+test("apply() ignores invalid v2 requests for cluster metadata", () => {
   const h = new StoreHarness();
   addMember(h, MEMBER, "http://a:1");
   h.applyData(v2("PUT", "/0/version", "3.5.0"));
@@ -350,11 +350,11 @@ test("apply() leaves out v2 forms about the cluster that no member writes", () =
   }
   assert.equal(h.store.members.clusterVersion, "3.5.0");
   assert.deepEqual(h.store.members.get(MEMBER), known);
-  // The version and the three that were none took an index each.
+  // The valid version and the three invalid ones each used an index.
   assert.equal(h.store.keyspace.index, 5);
 });
 
-test("apply() refuses gaps, unknown requests, missing ids and entries of type 2", () => {
+test("apply() rejects index gaps, unknown requests, missing IDs and entries of type 2", () => {
   const fresh = () => {
     const h = new StoreHarness();
     h.put("k", "v");
@@ -372,7 +372,7 @@ test("apply() refuses gaps, unknown requests, missing ids and entries of type 2"
 
 // Membership ---------------------------------------------------------------------------------
 
-test("apply() hands an accepted conf change to raft, a refused one without its node", () => {
+test("apply() passes an accepted conf change to Raft, and a rejected one with node ID 0", () => {
   const h = new StoreHarness();
   const good = addMember(h, 5n, "http://a:1");
   assert.deepEqual([good.error, good.requestId, good.confChange?.nodeId], [null, 77n, 5n]);
@@ -389,7 +389,11 @@ test("apply() hands an accepted conf change to raft, a refused one without its n
   const remove = raftpb.encodeConfChange({ type: ConfChangeRemoveNode, nodeId: 5n });
   assert.equal(h.applyData(remove, 1).error, null);
   assert.equal(h.applyData(remove, 1).error?.code, "MemberNotFound");
-  assert.equal(addMember(h, 5n, "http://c:1").error?.code, "MemberNotFound", "ids never return");
+  assert.equal(
+    addMember(h, 5n, "http://c:1").error?.code,
+    "MemberNotFound",
+    "removed IDs cannot be reused",
+  );
   assert.deepEqual(
     h.store.members.list.map((member) => member.id),
     [7n],
@@ -397,7 +401,7 @@ test("apply() hands an accepted conf change to raft, a refused one without its n
   assert.equal(h.store.appliedIndex, h.index);
 });
 
-test("setConfState() stores raft's configuration beside the marker", () => {
+test("setConfState() stores the Raft configuration alongside the applied index", () => {
   const h = new StoreHarness();
   addMember(h, MEMBER, "http://a:1");
   h.store.setConfState({ voters: [MEMBER, 3n], learners: [] });
@@ -409,13 +413,13 @@ test("setConfState() stores raft's configuration beside the marker", () => {
   assert.deepEqual(h.store.confState, { voters: [MEMBER], learners: [9n] });
 });
 
-test("open() refuses a conf state that it cannot read", () => {
+test("open() rejects an invalid conf state", () => {
   const h = new StoreHarness();
   h.backend.put("meta", utf8ToBytes("confState"), utf8ToBytes('{"voters":[1],"auto_leave":true}'));
   assert.throws(() => h.reopen(), /conf state/);
 });
 
-test("apply() of auth requests goes on where auth was never set up", () => {
+test("apply() handles auth requests if auth was never set up", () => {
   const h = new StoreHarness();
   assert.equal(h.apply({ authEnable: {} }).error?.code, "RootUserNotExist");
   assert.equal(h.apply({ authenticate: { name: "u" } }).error?.code, "AuthNotEnabled");
@@ -426,11 +430,11 @@ test("apply() of auth requests goes on where auth was never set up", () => {
   assert.equal(h.store.appliedIndex, 4);
 });
 
-test("the quota follows the size of the database, however little the writes cost", () => {
+test("the quota check uses the database size, regardless of the cost of the writes", () => {
   const h = new StoreHarness({ quotaBackendBytes: 1_000_000_000 });
   h.backend.sizeBytes = 1000;
   assert.ok(h.store.fitsQuota(300));
-  // As when a reader keeps freed pages from being reused.
+  // Simulate a reader that prevents freed pages from being reused.
   h.backend.sizeBytes = 1_000_000_000;
   assert.ok(!h.store.fitsQuota(300));
   assert.ok(h.apply({ put: { key: bytes("k") } }).raiseNoSpace);

@@ -14,13 +14,16 @@ const SEED = 4711;
 const TINY = { smallKeys: 2, smallBytes: 60, sliceKeys: 4, smallCountKeys: 3, chunkBytes: 60 };
 const ALL = { rangeEnd: "\0" };
 
-/** A store that applies large requests in one go, and one that stops wherever it can. */
+/**
+ * Two stores: one applies large requests without yielding, and the other yields at every
+ * opportunity.
+ */
 class Twins {
   readonly whole = new StoreHarness();
   readonly sliced = new StoreHarness({ readSizes: TINY });
   #index = 0;
 
-  /** @param paused - called between any two steps */
+  /** @param paused - called at each yield point */
   apply(request: Request, paused: () => void = () => {}): ApplyOutcome {
     const index = ++this.#index;
     const ID = BigInt(index) + 0x694d_0000_0000_0000n;
@@ -41,7 +44,7 @@ class Twins {
   }
 }
 
-/** All that somebody can see of a store. */
+/** Returns the externally visible state of a store. */
 function seen({ store }: StoreHarness): unknown {
   const read = (options: Parameters<typeof rangeRequest>[1]): string =>
     bytesToLatin1(store.range(rangeRequest("\0", { ...ALL, ...options })).body);
@@ -65,7 +68,7 @@ function seen({ store }: StoreHarness): unknown {
   };
 }
 
-test(`large requests in steps come to the same as in one go, and nobody sees half (seed ${SEED})`, () => {
+test(`applying large requests incrementally yields the same result and exposes no partial state (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const twins = new Twins();
   let pauses = 0;
@@ -121,7 +124,7 @@ test(`large requests in steps come to the same as in one go, and nobody sees hal
   assert.deepEqual(seen(twins.sliced), found);
 });
 
-test("a lease with many keys ends in steps, its keys in one revision", () => {
+test("a lease with many keys is revoked incrementally, deleting its keys in one revision", () => {
   const twins = new Twins();
   twins.apply({ leaseGrant: { ID: 7n, TTL: 60 } });
   for (const name of ["c", "a", "e", "b", "d", "f", "g"]) twins.put(name, name, 7n);
@@ -142,7 +145,7 @@ test("a lease with many keys ends in steps, its keys in one revision", () => {
   assert.deepEqual(twins.sliced.hashKv(0), twins.whole.hashKv(0));
 });
 
-test("watchers get a revision that was written in steps, whole, whenever they came", () => {
+test("watchers receive an incrementally written revision in full, whenever they were created", () => {
   const twins = new Twins();
   for (let i = 0; i < 9; i++) twins.put(`k${i}`, "v");
   const { store } = twins.sliced;
@@ -197,7 +200,7 @@ test("watchers get a revision that was written in steps, whole, whenever they ca
   });
 });
 
-test("compactions wait for a request in steps, and a store that is opened anew repeats it", () => {
+test("compactions wait for an incremental request, and a reopened store replays it", () => {
   const twins = new Twins();
   for (let i = 0; i < 9; i++) twins.put(`k${i}`, "v");
   for (let i = 0; i < 9; i++) twins.put(`k${i}`, "w");
@@ -217,7 +220,7 @@ test("compactions wait for a request in steps, and a store that is opened anew r
   assert.deepEqual(seen(twins.sliced), found);
 });
 
-test("a transaction that reads very many keys reads one revision, whatever is written meanwhile", () => {
+test("a transaction that reads many keys sees one revision despite concurrent writes", () => {
   const twins = new Twins();
   for (let i = 0; i < 9; i++) twins.put(`k${i}`, `v${i}`);
   const range = { key: bytes("k"), rangeEnd: bytes("l") };
@@ -243,7 +246,7 @@ test("a transaction that reads very many keys reads one revision, whatever is wr
   assert.notEqual(store.smallTxnReadOnly(decodedTxn({ success: [] })), null);
 });
 
-test("few records that may be long together are answered in steps", () => {
+test("a response with a few potentially large records is built incrementally", () => {
   const { store } = new StoreHarness();
   const long = new Uint8Array(300_000);
   const range = { key: bytes("k"), rangeEnd: bytes("l") };
@@ -280,7 +283,7 @@ test("few records that may be long together are answered in steps", () => {
   assert.equal(pausesOf({ deleteRange: range }), 0);
 });
 
-test("only an entry that pauses holds commits: a batch with one is written in another way", () => {
+test("only an entry that yields holds commits, because that changes how the batch is written", () => {
   const h = new StoreHarness();
   let holds = 0;
   h.backend.holdCommits = () => holds++;
@@ -289,7 +292,7 @@ test("only an entry that pauses holds commits: a batch with one is written in an
   assert.equal(holds, 0);
 });
 
-test("a transaction that reads a few short records is answered at once, one with long ones is not", () => {
+test("a read-only transaction is served synchronously for a few small records, but not for large ones", () => {
   const h = new StoreHarness();
   const keys = Array.from({ length: 8 }, (_, i) => `k${i}`);
   for (const key of keys) h.put(key, "v");
@@ -305,20 +308,20 @@ test("a transaction that reads a few short records is answered at once, one with
   for (const key of keys) h.put(key, "v".repeat(300_000));
   const { rangesTotal } = counters;
   assert.equal(h.store.smallTxnReadOnly(gets), null);
-  assert.equal(counters.rangesTotal, rangesTotal, "it counts when it is read");
+  assert.equal(counters.rangesTotal, rangesTotal, "ranges are counted only when they are executed");
   h.compact(h.store.revision);
   for (let i = 0; i < 5; i++) h.store.runCompactionSlice();
-  assert.equal(h.store.isCompactionDue, false, "nothing is held any more");
+  assert.equal(h.store.isCompactionDue, false, "no revision is still pinned");
 });
 
-test("a transaction that writes and reads takes steps from where its answer gets long", () => {
+test("a read-write transaction starts yielding once its response becomes large", () => {
   const keys = Array.from({ length: 8 }, (_, i) => `k${i}`);
   const success = [
     { requestPut: { key: bytes("other"), value: bytes("v") } },
     ...keys.map((key) => ({ requestRange: { key: bytes(key) } })),
     { requestRange: { key: bytes("k"), rangeEnd: bytes("l") } },
   ];
-  /** @param longCount - of the keys, how many have long values */
+  /** @param longCount - the number of keys with large values */
   const pausesWith = (longCount: number): number => {
     const h = new StoreHarness();
     for (const [i, key] of keys.entries()) {
@@ -339,7 +342,7 @@ test("a transaction that writes and reads takes steps from where its answer gets
   assert.ok(pausesWith(4) >= 7);
 });
 
-test("a short range behind very many deleted keys is found in few steps", () => {
+test("a short range after many deleted keys is found in a few steps", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 3000; i++) h.put(`k${i}`, "v");
   h.delete("k", "l");
@@ -349,7 +352,7 @@ test("a short range behind very many deleted keys is found in few steps", () => 
   assert.ok([...steps].length <= 8);
 });
 
-test("a compaction does not fail a transaction that reads the revision before it", () => {
+test("a compaction does not fail a transaction that is reading an earlier revision", () => {
   const twins = new Twins();
   for (let i = 0; i < 9; i++) twins.put(`k${i}`, `v${i}`);
   const request = decodedTxn({

@@ -6,7 +6,7 @@ import { bytes } from "../testing/store-harness.ts";
 import { PutAdmission } from "./put-admission.ts";
 import { putCost } from "./quota.ts";
 
-test("PutAdmission says what checkPut() and putCost() say of the decoded request", () => {
+test("PutAdmission agrees with checkPut() and putCost() on the decoded request", () => {
   const admission = new PutAdmission();
   const requests: Init<etcdserverpb.PutRequest>[] = [
     { key: bytes("k"), value: bytes("value") },

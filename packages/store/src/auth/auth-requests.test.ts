@@ -15,7 +15,7 @@ function stored(h: AuthHarness, bucket: "auth" | "authUsers" | "authRoles", key:
 
 const hex = (plain: string): string => bytesToHex(latin1ToBytes(plain));
 
-test("records have etcd's bytes", () => {
+test("auth records are byte-compatible with etcd", () => {
   const h = new AuthHarness();
   assert.equal(stored(h, "auth", "authRevision"), "0000000000000001");
   assert.equal(stored(h, "auth", "authEnabled"), "");
@@ -74,10 +74,10 @@ test("every successful change advances the auth revision, and nothing else does"
     h.applyAs("root", request);
     assert.equal(h.store.auth.revision - before, advance, JSON.stringify(Object.keys(request)));
   }
-  assert.equal(h.store.revision, 1, "auth never makes a revision of the store");
+  assert.equal(h.store.revision, 1, "auth changes never create a store revision");
 });
 
-test("every request fails with etcd's error, and changes nothing", () => {
+test("invalid requests fail with etcd's errors and change nothing", () => {
   const h = new AuthHarness();
   h.addRole("r", [[READ, "a", "c"]]);
   h.addUser("u", ["r"]);
@@ -143,7 +143,7 @@ test("every request fails with etcd's error, and changes nothing", () => {
   for (const [code, request] of on) assert.equal(h.codeAs("root", request), code);
 });
 
-test("who may call what, while auth is enabled", () => {
+test("auth requests require the right user or role while auth is enabled", () => {
   const h = new AuthHarness();
   h.addRole("r");
   h.addUser("u", ["r"]);
@@ -179,13 +179,13 @@ test("who may call what, while auth is enabled", () => {
   assert.equal(h.codeAs("other", { authRoleGet: { role: "r" } }), "PermissionDenied");
   assert.equal(h.codeAs("", { authRoleGet: { role: "r" } }), "UserEmpty");
   assert.equal(h.codeAs("", { authStatus: {} }), null);
-  // No check of the revision where only the role counts.
+  // The auth revision is not checked if only the role matters.
   assert.equal(h.codeAs("root", { authUserList: {} }, 1), null);
 });
 
-test("answers list names and permissions in etcd's order", () => {
+test("responses list names and permissions in etcd's order", () => {
   const h = new AuthHarness();
-  // By bytes: U+FF61 (ef bd a1) sorts before U+1F600 (f0 ...), unlike in UTF-16.
+  // Names sort by UTF-8 bytes: U+FF61 (ef bd a1) precedes U+1F600 (f0 ...), unlike in UTF-16.
   for (const name of ["b", "\u{1f600}", "a", "\uff61"]) {
     h.do({ authRoleAdd: { name } });
     h.do({ authUserAdd: { name } });
@@ -208,7 +208,7 @@ test("answers list names and permissions in etcd's order", () => {
   );
 });
 
-test("a permission is replaced only where it is the first one of its key", () => {
+test("a permission is replaced only if it is the first one with its key", () => {
   const h = new AuthHarness();
   h.addRole("r", [
     [READ, "b", ""],
@@ -227,7 +227,7 @@ test("a permission is replaced only where it is the first one of its key", () =>
   assert.deepEqual(show(h.do({ authRoleGet: { role: "r" } })), ["1 a c", "0 b "]);
 });
 
-test("deleting a role takes it from everybody", () => {
+test("deleting a role revokes it from all users", () => {
   const h = new AuthHarness();
   h.addRole("r");
   h.addRole("s");
@@ -241,7 +241,7 @@ test("deleting a role takes it from everybody", () => {
   assert.deepEqual(h.store.auth.roleNames(), ["s"]);
 });
 
-test("passwords come hashed, or in clear from members of 3.4", () => {
+test("passwords arrive hashed, or in plaintext from 3.4 members", () => {
   const h = new AuthHarness();
   const password = (name: string): string => bytesToUtf8(h.store.auth.user(name)!.password);
   h.do({ authUserAdd: { name: "new", hashedPassword: hashed("a") } });
@@ -266,7 +266,7 @@ test("passwords come hashed, or in clear from members of 3.4", () => {
   );
 });
 
-test("below cluster version 3.5 the rules are those of 3.4", () => {
+test("the 3.4 rules apply below cluster version 3.5", () => {
   const h = new AuthHarness();
   h.setClusterVersion("3.4.0");
   h.addRole("r");
@@ -280,7 +280,7 @@ test("below cluster version 3.5 the rules are those of 3.4", () => {
   assert.equal(h.login("u"), `AAAAAAAAAAAAAAAA.${h.index - 1}`);
 });
 
-test("tokens end with auth, with the password, with the user and with the store", () => {
+test("tokens are invalidated by disabling auth, changing the password, deleting the user or reloading", () => {
   const h = new AuthHarness();
   h.addUser("u");
   h.addUser("v");
@@ -324,7 +324,7 @@ test("auth survives a restart and is replaced by reload()", () => {
   assert.deepEqual([auth.isEnabled, auth.revision, auth.userNames()], [false, 1, []]);
 });
 
-test("open() names the record that it cannot read", () => {
+test("open() names the record that it cannot decode", () => {
   const backend = new MemoryBackend();
   backend.put("authUsers", utf8ToBytes("u"), new Uint8Array([0xff]));
   const h = new AuthHarness();

@@ -120,7 +120,7 @@ export class AuthRequests {
     }
   }
 
-  // Switch and login ---------------------------------------------------------------------------
+  // Enable, disable and authenticate -----------------------------------------------------------
 
   #enable(): Uint8Array {
     const records = this.#records;
@@ -294,7 +294,7 @@ export class AuthRequests {
     return EMPTY_BYTES;
   }
 
-  // Parts --------------------------------------------------------------------------------------
+  // Helpers ------------------------------------------------------------------------------------
 
   #user(name: string): authpb.User {
     const user = this.#records.user(name);

@@ -110,7 +110,7 @@ export class Auth implements AuthLayer {
     return this.#requests.apply(field, body, caller, place);
   }
 
-  // Checks: while auth is enabled, each throws a RequestError where the caller may not -----------
+  // Checks: if auth is enabled, each throws a RequestError for an unauthorized caller -----------
 
   checkPut(caller: Caller, put: PutFields): void {
     this.#checks.checkPut(caller, put);

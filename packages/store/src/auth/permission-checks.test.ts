@@ -7,7 +7,10 @@ import { bytes, finish } from "../testing/store-harness.ts";
 
 const { READ, WRITE, READWRITE } = authpb.PermissionType;
 
-/** reader: [a, c); writer: [a, c) and key x; both: [m, open); mute: no role. */
+/**
+ * Sets up users: `reader` may read [a, c), `writer` may write [a, c) and key x, `both` may read and
+ * write all keys from m, and `mute` has no role.
+ */
 function harness(): AuthHarness {
   const h = new AuthHarness();
   h.addRole("reader", [[READ, "a", "c"]]);
@@ -36,7 +39,7 @@ const remove = (key: string, rangeEnd = "", prevKv = false) => ({
   deleteRange: { key: bytes(key), rangeEnd: bytes(rangeEnd), prevKv },
 });
 
-test("a request without user, with an old revision or of a user who is gone is refused so", () => {
+test("requests with no user, an old auth revision or a deleted user fail with the matching error", () => {
   const h = harness();
   for (const request of [
     put("b"),
@@ -46,7 +49,7 @@ test("a request without user, with an old revision or of a user who is gone is r
   ]) {
     assert.equal(h.codeAs("", request), "UserEmpty");
     assert.equal(h.codeAs("union", request, h.store.auth.revision - 1), "AuthOldRevision");
-    // Root is no exception: the revision comes before the role.
+    // This includes root, because the revision is checked before the role.
     assert.equal(h.codeAs("root", request, h.store.auth.revision - 1), "AuthOldRevision");
     assert.equal(h.codeAs("gone", request), "PermissionDenied");
     assert.equal(h.codeAs("mute", request), "PermissionDenied");
@@ -66,7 +69,7 @@ test("puts need write permission, and read permission for the previous pair", ()
   assert.equal(h.codeAs("union", put("l")), "PermissionDenied");
 });
 
-test("ranges and deletes must be covered completely", () => {
+test("ranges and deletes need permission for the whole range", () => {
   const h = harness();
   assert.equal(h.codeAs("reader", range("a", "c")), null);
   assert.equal(h.codeAs("reader", range("a", "d")), "PermissionDenied");
@@ -79,7 +82,7 @@ test("ranges and deletes must be covered completely", () => {
   assert.equal(h.codeAs("writer", remove("x", "y")), "PermissionDenied");
 });
 
-test("a lease may be taken and revoked only by who may write all its keys", () => {
+test("attaching to or revoking a lease requires write permission for all its keys", () => {
   const h = harness();
   h.do({ leaseGrant: { ID: 7n, TTL: 60 } });
   assert.equal(h.codeAs("writer", put("b", { lease: 7n })), null);
@@ -88,7 +91,7 @@ test("a lease may be taken and revoked only by who may write all its keys", () =
   assert.equal(h.codeAs("writer", { leaseRevoke: { ID: 7n } }), "PermissionDenied");
   assert.equal(h.codeAs("", { leaseRevoke: { ID: 7n } }), "UserEmpty");
   assert.equal(h.codeAs("writer", { leaseRevoke: { ID: 8n } }), "LeaseNotFound");
-  // The member's own revokes run as root, at whatever revision.
+  // Revokes issued by the member itself run as root and ignore the auth revision.
   assert.equal(h.codeAs("root", { leaseRevoke: { ID: 7n } }, 1), null);
 });
 
@@ -122,7 +125,7 @@ test("a txn needs permission for comparisons and for both branches, at any depth
   );
 });
 
-test("permissions of the next revision count, not those kept from the last", () => {
+test("permission changes take effect despite permissions cached at the previous auth revision", () => {
   const h = harness();
   assert.equal(h.codeAs("reader", range("b")), null);
   h.do({ authRoleRevokePermission: { role: "reader", key: bytes("a"), rangeEnd: bytes("c") } });
@@ -133,14 +136,14 @@ test("permissions of the next revision count, not those kept from the last", () 
   assert.equal(h.codeAs("reader", range("b")), null);
 });
 
-test("the alarm comes before the permission, and compactions and alarms are not checked here", () => {
+test("alarms are checked before permissions, and compaction and alarm requests are not checked at apply time", () => {
   const h = harness();
   assert.equal(h.codeAs("", { compaction: { revision: 2 } }), null);
   assert.equal(h.codeAs("", { alarm: { action: 1, memberID: 1n, alarm: 1 } }), null);
   assert.equal(h.codeAs("mute", put("b")), "NoSpace");
 });
 
-test("two stores that apply the same entries end with the same users, roles and keys", () => {
+test("two stores that apply the same entries have the same users, roles and keys", () => {
   const seed = 20261120;
   const random = new SeededRandom(seed);
   const pick = <T>(from: readonly T[]): T => from[random.below(from.length)]!;
@@ -196,7 +199,7 @@ test("two stores that apply the same entries end with the same users, roles and 
     const second = two.codeAs(caller, request, revision);
     assert.equal(first, second, `seed ${seed}, step ${i}`);
     seen.add(`${Object.keys(request)[0]} ${first}`);
-    // The second store forgets what it keeps in memory, now and then.
+    // Reopen the second store occasionally to discard its in-memory state.
     if (i % 97 === 0) two.reopen();
   }
   for (const wanted of [

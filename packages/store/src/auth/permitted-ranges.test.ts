@@ -9,7 +9,7 @@ const span = (key: string, rangeEnd = ""): KeySpan =>
   spanOf(latin1ToBytes(key), latin1ToBytes(rangeEnd));
 const ranges = (...spans: KeySpan[]): PermittedRanges => new PermittedRanges(spans);
 
-test("contains() joins ranges that touch, and sees a gap", () => {
+test("contains() merges adjacent ranges and detects gaps", () => {
   const joined = ranges(span("c", "e"), span("a", "c"));
   assert.equal(joined.contains(span("a", "e")), true);
   assert.equal(joined.contains(span("b", "d")), true);
@@ -20,7 +20,7 @@ test("contains() joins ranges that touch, and sees a gap", () => {
   assert.equal(gap.containsKey("c"), false);
 });
 
-test("contains() takes one zero byte for the open end", () => {
+test("contains() treats a single zero byte as an open end", () => {
   const open = ranges(span("m", OPEN));
   assert.equal(open.contains(span("m", OPEN)), true);
   assert.equal(open.contains(span("l", OPEN)), false);
@@ -29,12 +29,12 @@ test("contains() takes one zero byte for the open end", () => {
   assert.equal(ranges(span("m")).contains(span("m", OPEN)), false);
 });
 
-test("a single key touches the range that begins with its successor", () => {
+test("a single key is adjacent to the range that starts at its successor", () => {
   const joined = ranges(span("a"), span("a\0", "b"));
   assert.equal(joined.contains(span("a", "b")), true);
 });
 
-test("contains() of a range without keys looks for its begin", () => {
+test("contains() checks only the start of an empty range", () => {
   assert.equal(ranges(span("a", "z")).contains(span("m", "c")), true);
   assert.equal(ranges(span("a", "d"), span("d", "z")).contains(span("m", "c")), true);
   assert.equal(ranges(span("m", "z")).contains(span("m", "m")), true);
@@ -54,7 +54,8 @@ test("the empty key, empty ranges and no ranges at all grant nothing", () => {
 });
 
 test("containsKey() and contains() agree with a model that tries every key", () => {
-  // Keys of up to two letters out of three, and their ends: few enough to try them all.
+  // Keys of up to two letters from a three-letter alphabet, and their successors: few enough to try
+  // them all.
   const letters = ["a", "b", "c"];
   const keys = letters.flatMap((first) => [
     first,
@@ -67,7 +68,8 @@ test("containsKey() and contains() agree with a model that tries every key", () 
     if (given.end === "") return k === given.key;
     return k >= given.key && (given.end === OPEN || k < given.end);
   };
-  // Of a range all keys are tried, the next ones behind each key too; an open end needs an open end.
+  // Try every key in the range, including each key's successor. Only an open-ended permission
+  // covers an open-ended range.
   const covers = (perms: { key: string; end: string }[], wanted: { key: string; end: string }) =>
     [...keys, "d", "\xff"].every((k) => !holds(wanted, k) || perms.some((perm) => holds(perm, k)));
   fc.assert(
@@ -83,7 +85,7 @@ test("containsKey() and contains() agree with a model that tries every key", () 
       const isEmpty = wanted.end !== "" && wanted.end !== OPEN && wanted.end <= wanted.key;
       if (isEmpty) return;
       const response = union.contains(span(wanted.key, wanted.end));
-      // The model knows only some keys: what the union covers, it must cover too.
+      // The model samples only some keys, so it must cover at least what the union covers.
       if (response) assert.equal(covers(perms, wanted), true);
       if (!covers(perms, wanted)) assert.equal(response, false);
       if (wanted.end === "") assert.equal(response, covers(perms, wanted));
@@ -92,9 +94,9 @@ test("containsKey() and contains() agree with a model that tries every key", () 
   );
 });
 
-test("contains() agrees with a model of whole numbers", () => {
-  // Keys are letters alone, so that between two neighbours no third key exists but their suffixes:
-  // a range covers [begin, end) exactly if it covers each unit interval.
+test("contains() agrees with a model of integer intervals", () => {
+  // All bounds are single letters, so no bound falls between two neighboring letters. A range
+  // therefore covers [begin, end) if and only if it covers each unit interval.
   const letter = (i: number): string => String.fromCharCode(97 + i);
   const bounds = fc
     .tuple(fc.nat(9), fc.nat(9))

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SimpleTokens, tokenIndex } from "./simple-tokens.ts";
 
-test("use() lets a token live on, until it has rested for the TTL", () => {
+test("use() extends a token, which expires after being idle for the TTL", () => {
   const tokens = new SimpleTokens({ ttlMs: 300_000 });
   tokens.assign("a.1", "ann", 0);
   assert.equal(tokens.use("a.1", 299_999), "ann");
@@ -12,7 +12,7 @@ test("use() lets a token live on, until it has rested for the TTL", () => {
   assert.equal(tokens.use("none", 0), undefined);
 });
 
-test("use() extends at most once a second", () => {
+test("use() extends a token at most once a second", () => {
   const tokens = new SimpleTokens({ ttlMs: 10_000 });
   tokens.assign("a.1", "ann", 0);
   tokens.use("a.1", 999);
@@ -22,7 +22,7 @@ test("use() extends at most once a second", () => {
   assert.equal(tokens.use("b.1", 10_999), "ann");
 });
 
-test("forgetEnded() frees what has ended and keeps what was used", () => {
+test("forgetEnded() evicts expired tokens and keeps recently used ones", () => {
   const tokens = new SimpleTokens({ ttlMs: 10_000 });
   tokens.assign("a.1", "ann", 0);
   tokens.assign("b.2", "bob", 1000);
@@ -35,7 +35,7 @@ test("forgetEnded() frees what has ended and keeps what was used", () => {
   assert.equal(tokens.use("a.1", 13_000), "ann");
 });
 
-test("dropUser() and dropAll() end tokens at once", () => {
+test("dropUser() and dropAll() invalidate tokens immediately", () => {
   const tokens = new SimpleTokens({ ttlMs: 10_000 });
   tokens.assign("a.1", "ann", 0);
   tokens.assign("a.2", "ann", 0);
@@ -48,7 +48,7 @@ test("dropUser() and dropAll() end tokens at once", () => {
   assert.equal(tokens.size, 0);
 });
 
-test("tokenIndex() reads the index of the log behind the dot", () => {
+test("tokenIndex() parses the log index after the dot", () => {
   assert.equal(tokenIndex("AFpHXMNxQHDpbzJC.30"), 30);
   assert.equal(tokenIndex("a.99999999999999999999"), 1e20);
   for (const text of ["", "a", "a.", "a.b", "a.-1", "a.1.2", "a. 1", `a.${"1".repeat(21)}`]) {

@@ -7,13 +7,16 @@ import { eventJson, longEventJson } from "./keyspace-json.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
 
-/** The same, slowly: invalid bytes come out of the decoder as lone surrogates. */
+/**
+ * A slow reference implementation of `byteTextJson`. The decoder turns invalid bytes into lone
+ * surrogates.
+ */
 function slowJson(text: string): string {
   const parts = bytesToText(latin1ToBytes(text)).split(/[\udc80-\udcff]/u);
   return `"${parts.map((part) => jsonString(part).slice(1, -1)).join("\\ufffd")}"`;
 }
 
-test(`byteTextJson() writes texts, invalid bytes and escapes as Go does (SEED=${SEED})`, () => {
+test(`byteTextJson() encodes strings, invalid bytes and escapes as Go does (SEED=${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const chunks = [
     "a",
@@ -42,7 +45,7 @@ test(`byteTextJson() writes texts, invalid bytes and escapes as Go does (SEED=${
   }
 });
 
-test(`long texts come in pieces, whatever is where they are cut (SEED=${SEED})`, () => {
+test(`long strings are chunked correctly, whichever character is at a chunk boundary (SEED=${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const bytes = ["\ufeff", "\u2028", "😀", "é", "<", '"'].map((text) => utf8ToLatin1(text));
   for (let run = 0; run < 20; run++) {
@@ -55,7 +58,7 @@ test(`long texts come in pieces, whatever is where they are cut (SEED=${SEED})`,
   assert.equal([...byteTextChunks("")].join(""), '""');
 });
 
-test("an event with long values is the same in pieces", () => {
+test("an event with long values encodes the same in chunks", () => {
   const view = (value: string) => ({
     path: '/1/"value":""',
     value,

@@ -5,7 +5,7 @@ import { formatInstant, parseInstant } from "./instant-text.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
 
-test("formatInstant() agrees with the calendar of the platform, and parseInstant() undoes it", () => {
+test("formatInstant() matches Date.toISOString() and round-trips through parseInstant()", () => {
   const random = new SeededRandom(SEED);
   for (let i = 0; i < 2000; i++) {
     const ms = (random.below(2 ** 31) - 2 ** 29) * 3000 + random.below(1000);
@@ -16,7 +16,7 @@ test("formatInstant() agrees with the calendar of the platform, and parseInstant
   }
 });
 
-test("parseInstant() takes offsets and nanoseconds, and refuses other text", () => {
+test("parseInstant() accepts UTC offsets and nanoseconds, and rejects malformed timestamps", () => {
   assert.equal(parseInstant("1970-01-01T01:30:00.000000001+01:30"), 1n);
   assert.equal(parseInstant("1970-01-01T00:00:00-00:01"), 60_000_000_000n);
   assert.equal(formatInstant(1n), "1970-01-01T00:00:00.000000001Z");

@@ -23,7 +23,7 @@ function filled(): MemoryBackend {
   return backend;
 }
 
-test("a keyspace comes back from the tree of a snapshot for Go members", () => {
+test("a keyspace round-trips through the snapshot tree for Go members", () => {
   const image = readKeyspaceImage(filled());
   const tree = decodeSnapshotTree(encodeSnapshotTree(MEMBERSHIP, image));
   assert.deepEqual(tree.keyspace, image);
@@ -31,7 +31,7 @@ test("a keyspace comes back from the tree of a snapshot for Go members", () => {
   assert.equal(tree.clusterVersion, "3.4.0");
 });
 
-test("writeKeyspaceImage() replaces what a store had", () => {
+test("writeKeyspaceImage() replaces the store's existing contents", () => {
   const image = readKeyspaceImage(filled());
   const other = new MemoryBackend();
   const records = new KeyspaceRecords(other, { isNew: true });

@@ -70,7 +70,7 @@ export function writeKeyspaceImage(store: RecordStore, image: KeyspaceImage): vo
   records.putState({ index: image.index, isSettled: image.isSettled });
 }
 
-// For Go members ---------------------------------------------------------------------------------
+// Serialization for Go members -------------------------------------------------------------------
 
 /** Encodes the root's children, except `/0`, as JSON object members: `"1":{...},"2":{...}`. */
 export function encodeKeyspaceTree({ nodes }: Pick<KeyspaceImage, "nodes">): string {

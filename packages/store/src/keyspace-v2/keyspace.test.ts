@@ -38,7 +38,7 @@ function fails(kind: KeyspaceError["kind"], reason: string, action: () => unknow
   });
 }
 
-test("set() creates, then replaces with a new creation index and without the old TTL", () => {
+test("set() creates a key; overwriting it assigns a new createdIndex and clears the TTL", () => {
   const { keyspace } = open();
   assert.equal(
     json(set(keyspace, "/a", "x", NOW + 5n * SECOND)),
@@ -54,7 +54,7 @@ test("set() creates, then replaces with a new creation index and without the old
   assert.equal(keyspace.nextExpiration, null);
 });
 
-test("a directory's index stays while its TTL changes", () => {
+test("updating a directory's TTL does not change its stored index", () => {
   const { keyspace } = open();
   makeDirectory(keyspace, "/d");
   const first = keyspace.update("/1/d", { ...PLAIN, expiration: NOW });
@@ -65,7 +65,7 @@ test("a directory's index stays while its TTL changes", () => {
   );
 });
 
-test("requests fail with the key at fault and change nothing", () => {
+test("a failed request reports the offending key and changes nothing", () => {
   const { keyspace, backend } = open();
   set(keyspace, "/a/b", "x");
   makeDirectory(keyspace, "/d");
@@ -101,7 +101,7 @@ test("in-order keys are named by their index, ascending", () => {
   assert.equal(create().node.path, "/1/q/00000000000000000003");
 });
 
-test("expire() removes the earliest first, a directory as one event", () => {
+test("expire() removes nodes in expiration order, with one event per directory", () => {
   const { keyspace } = open();
   const seen: string[] = [];
   makeDirectory(keyspace, "/d", NOW + 2n * SECOND);
@@ -123,7 +123,7 @@ test("expire() removes the earliest first, a directory as one event", () => {
   assert.equal(keyspace.nextExpiration, NOW + 9n * SECOND);
 });
 
-test("a refresh keeps the value, takes an index and wakes nobody", () => {
+test("a refresh keeps the value, consumes an index and notifies no watchers", () => {
   const { keyspace } = open();
   set(keyspace, "/a", "x", NOW);
   let delivered = 0;
@@ -143,7 +143,7 @@ test("a refresh keeps the value, takes an index and wakes nobody", () => {
   assert.equal(delivered, 2);
 });
 
-test("watchers see their path, what is below, and the removal of what is above", () => {
+test("watchers see changes to their path and its descendants, and the removal of an ancestor", () => {
   const { keyspace } = open();
   const seen: string[] = [];
   const watch = (name: string, path: string, isRecursive: boolean): (() => void) =>
@@ -176,7 +176,7 @@ test("watchers see their path, what is below, and the removal of what is above",
   assert.equal(keyspace.watchersCount, 4);
 });
 
-test("watch() replays the last events and refuses older ones", () => {
+test("watch() replays events in the history and rejects older indexes", () => {
   const { keyspace } = open();
   for (let i = 0; i < HISTORY_EVENTS + 5; i++) set(keyspace, `/${i % 2}`, String(i));
   const seen: (string | null)[] = [];
@@ -192,13 +192,13 @@ test("watch() replays the last events and refuses older ones", () => {
   );
   keyspace.watch(watch, 6);
   assert.deepEqual(seen, ["6"]);
-  // An index of the future: what comes before it is not meant.
+  // A watch on a future index skips the events before that index.
   keyspace.watch(watch, keyspace.index + 3);
   for (let i = 0; i < 4; i++) set(keyspace, "/0", `late ${i}`);
   assert.deepEqual(seen, ["6", "late 2"]);
 });
 
-test("settle() gives stores from before the keyspace the entry's index, once", () => {
+test("settle() sets the index of a store that predates the keyspace to the entry's index, once", () => {
   const backend = new MemoryBackend();
   const records = new KeyspaceRecords(backend, { isNew: false });
   const keyspace = new Keyspace(records);
@@ -209,7 +209,7 @@ test("settle() gives stores from before the keyspace the entry's index, once", (
   assert.deepEqual(new Keyspace(records).index, 701);
 });
 
-test("any sequence of requests gives what a plain map of paths gives, also after a restart", () => {
+test("random requests match a map-based model, including after a restart", () => {
   const random = new SeededRandom(SEED);
   for (let round = 0; round < 40; round++) {
     const { keyspace: first, backend } = open();
@@ -260,7 +260,7 @@ test("any sequence of requests gives what a plain map of paths gives, also after
   }
 });
 
-/** Paths and values, hidden ones too: null for a directory. */
+/** Returns all paths and values, including hidden nodes. A directory's value is null. */
 function contentOf(keyspace: Keyspace): (readonly [string, string | null])[] {
   const content: (readonly [string, string | null])[] = [];
   const visit = (path: string): void => {
@@ -274,7 +274,7 @@ function contentOf(keyspace: Keyspace): (readonly [string, string | null])[] {
   return content.sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-test("listings leave hidden nodes out and are sorted by bytes", () => {
+test("listings omit hidden nodes and are sorted in byte order", () => {
   const { keyspace } = open();
   for (const key of ["/d/b", "/d/_x", "/d/a/_y/z", "/d/a/c", "/d/\u00fc"]) set(keyspace, key, "");
   const paths = (node: NodeView): string[] => [node.path, ...(node.nodes ?? []).flatMap(paths)];
@@ -284,13 +284,13 @@ test("listings leave hidden nodes out and are sorted by bytes", () => {
   assert.deepEqual(paths(keyspace.get("/1/d/a/_y", ALL).node), ["/1/d/a/_y", "/1/d/a/_y/z"]);
 });
 
-/** Everything that the tree shows, and what a start from the store would show. */
+/** Returns the JSON of the live tree and of a tree reloaded from `backend`. */
 function shown(keyspace: Keyspace, backend: MemoryBackend): readonly [string, string] {
   const again = new Keyspace(new KeyspaceRecords(backend, { isNew: false }));
   return [keyspace, again].map((one) => json(one.get("/1", ALL))) as [string, string];
 }
 
-test("a large tree is gone at once, its records later, whatever takes its place meanwhile", () => {
+test("a large tree is deleted immediately and its records later, even if its paths are reused", () => {
   const { keyspace, backend } = open();
   const fill = (value: string): void => {
     for (let i = 0; i <= REMOVED_AT_ONCE; i++) set(keyspace, `/d/${i % 7}/${i}`, value, NOW);
@@ -307,14 +307,14 @@ test("a large tree is gone at once, its records later, whatever takes its place 
   assert.deepEqual(received.sort(), ["/1/d/3/3 delete", "/1/d/4 delete"]);
   assert.equal(json(keyspace.get("/1", ALL)), '{"action":"get","node":{"dir":true}}');
   assert.ok(keyspace.hasLeftovers && countRecords(backend) >= recordsCount - 1);
-  // A second generation, removed as well, and a third that stays.
+  // Create and delete a second generation, then create a third and keep it.
   fill("newer");
   keyspace.delete("/1/d", { isDirectory: false, isRecursive: true });
   set(keyspace, "/d/3/3", "newest");
   set(keyspace, "/other", "x");
   const { index } = keyspace;
   keyspace.expire(NOW);
-  assert.equal(keyspace.index, index, "what is gone does not expire");
+  assert.equal(keyspace.index, index, "deleted nodes do not expire");
   while (keyspace.hasLeftovers) {
     const [now, afterStart] = shown(keyspace, copyOf(backend));
     assert.equal(afterStart, now);
@@ -331,7 +331,7 @@ test("a large tree is gone at once, its records later, whatever takes its place 
   assert.ok(![...recordsOf(backend)].some((name) => name.startsWith("v2/gone/")));
 });
 
-test("entries expire a bounded number of nodes each, the earliest first", () => {
+test("each entry expires a bounded number of nodes, earliest first", () => {
   const { keyspace } = open();
   const random = new SeededRandom(SEED);
   const count = EXPIRIES_AT_ONCE + 2 * EXPIRIES_PER_ENTRY;
@@ -370,7 +370,7 @@ function* recordsOf(backend: MemoryBackend): Generator<string, void> {
 const countRecords = (backend: MemoryBackend): number =>
   [...recordsOf(backend)].filter((name) => name.startsWith("v2/node")).length;
 
-/** A start deletes what it finds of removed trees: it gets a store of its own. */
+/** Copies `backend`, because opening a keyspace deletes the leftover records of removed trees. */
 function copyOf(backend: MemoryBackend): MemoryBackend {
   const copy = new MemoryBackend();
   backend.scan("kvorum", { start: new Uint8Array(0), end: null }, (key, value) => {
@@ -380,7 +380,7 @@ function copyOf(backend: MemoryBackend): MemoryBackend {
   return copy;
 }
 
-test("watchers get what their member missed before a snapshot", () => {
+test("watchers receive the events that their member missed before a snapshot", () => {
   const leader = open();
   const follower = open().keyspace;
   for (const keyspace of [leader.keyspace, follower]) set(keyspace, "/a", "1");
@@ -407,7 +407,7 @@ test("watchers get what their member missed before a snapshot", () => {
   assert.equal(follower.watchersCount, 3);
 });
 
-test("reload() ends watches where the history has a gap, and none where it has all", () => {
+test("reload() cancels watches only if the history has a gap", () => {
   for (const [changes, left] of [
     [HISTORY_EVENTS, 1],
     [HISTORY_EVENTS + 1, 0],

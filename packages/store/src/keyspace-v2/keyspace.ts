@@ -375,7 +375,7 @@ export class Keyspace {
     this.#records.putState({ index: this.#index, isSettled: true });
   }
 
-  // Parts of them ----------------------------------------------------------------------------
+  // Write helpers ----------------------------------------------------------------------------
 
   #make(
     action: "set" | "create",
@@ -474,7 +474,7 @@ export class Keyspace {
     this.#fail("compareFailed", reasons.join(" "));
   }
 
-  // The tree ---------------------------------------------------------------------------------
+  // Tree operations --------------------------------------------------------------------------
 
   /**
    * @returns the normalized path.

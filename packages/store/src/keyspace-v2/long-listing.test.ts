@@ -20,7 +20,10 @@ function set(keyspace: Keyspace, key: string, value: string, expiration: bigint 
   keyspace.set(`/1${key}`, { value, expiration, isRefresh: false, isDirectory: false });
 }
 
-/** Few names, so that changes meet what is there; some are hidden, some no UTF-8. */
+/**
+ * Builds a key from a few names, so that changes often hit existing nodes. Some names are hidden or
+ * invalid UTF-8.
+ */
 function randomKey(random: SeededRandom): string {
   const depth = 1 + random.below(3);
   const names = ["a", "b\xff", "_hidden", "B", "\xc3\xa9"];
@@ -47,7 +50,7 @@ function changeSomething(keyspace: Keyspace, random: SeededRandom): void {
   }
 }
 
-test("longListing() gives the bytes of get(), whatever changes meanwhile", () => {
+test("longListing() produces the same bytes as get() despite concurrent changes", () => {
   const random = new SeededRandom(SEED);
   const keyspace = open();
   for (let round = 0; round < 2; round++) {
@@ -69,7 +72,7 @@ test("longListing() gives the bytes of get(), whatever changes meanwhile", () =>
   }
 });
 
-test("longListing() leaves short ones to get()", () => {
+test("longListing() returns null for short listings", () => {
   const keyspace = open();
   const options = { isSorted: false, ...JSON_OPTIONS, write: () => assert.fail() };
   const isLong = (path: string, isRecursive: boolean): boolean =>
@@ -86,7 +89,7 @@ test("longListing() leaves short ones to get()", () => {
   assert.equal(isLong("/1/large/a", false), false);
 });
 
-test("longListing() lists one level where it is not recursive, and hidden nodes by name", () => {
+test("non-recursive longListing() lists one level, and can list a hidden directory by name", () => {
   const keyspace = open();
   for (let i = 0; i <= SHORT_LISTING_NODES; i++) set(keyspace, `/_h/${i}/below`, "x");
   set(keyspace, "/_h/_not", "x");

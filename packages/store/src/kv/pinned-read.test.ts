@@ -1,6 +1,6 @@
 /**
- * A large read returns what `Store.range` returned when it started, whatever happens between its
- * slices. `Store.range` itself is compared with a model of etcd's rules.
+ * Tests that a large read returns what `Store.range` returned when the read started, regardless of
+ * changes between its slices. `Store.range` itself is compared with a model of etcd's rules.
  */
 
 import assert from "node:assert/strict";
@@ -106,7 +106,7 @@ function readInChunks(
   return concatBytes([...chunks, read.ranges[0]!.trailer!]);
 }
 
-/** etcd's rules, applied to the decoded keys of the range. */
+/** Reference model: applies etcd's range rules to the decoded keys of the range. */
 function modelRange(all: etcdserverpb.RangeResponse["kvs"], request: etcdserverpb.RangeRequest) {
   type Kv = (typeof all)[number];
   const { limit, sortOrder, sortTarget } = request;
@@ -148,7 +148,7 @@ function modelRange(all: etcdserverpb.RangeResponse["kvs"], request: etcdserverp
   };
 }
 
-test("a large range follows etcd's rules, whatever is written between its slices", () => {
+test("a large range follows etcd's rules despite writes between its slices", () => {
   const seed = 20_260_718;
   const random = new SeededRandom(seed);
   const harness = storeWithPast(random, 2500);
@@ -175,7 +175,7 @@ test("a large range follows etcd's rules, whatever is written between its slices
   }
 });
 
-test("a compaction waits with its deletions until the revisions are released", () => {
+test("a compaction defers its deletions until the pinned revisions are released", () => {
   const random = new SeededRandom(5);
   const harness = storeWithPast(random, 1500);
   const { store } = harness;
@@ -185,7 +185,7 @@ test("a compaction waits with its deletions until the revisions are released", (
   const actual = readInChunks(harness, request, random, () => {
     if (!isCompacted) harness.compact(store.revision, { isFinished: false });
     isCompacted = true;
-    assert.equal(store.runCompactionSlice(), true, "it stays due");
+    assert.equal(store.runCompactionSlice(), true, "the compaction is still pending");
   });
   assert.deepEqual(actual, new Uint8Array(expected));
   while (store.runCompactionSlice());
@@ -244,7 +244,7 @@ test("Store.smallRange estimates a page from its first records, and tolerates a 
   assert.deepEqual(harness.store.smallRange(whole), harness.store.range(whole));
 });
 
-test("a range whose first keys are all deleted takes long, and is found in slices", () => {
+test("a range that starts with many deleted keys is read in slices", () => {
   const harness = new StoreHarness({ readSizes: { smallCountKeys: 20, sliceKeys: 8 } });
   for (let i = 10; i < 60; i++) harness.put(`k${i}`, "v");
   const request = rangeRequest("k", { rangeEnd: "l", limit: 1 });
@@ -316,7 +316,7 @@ test("a read retains only unsent records that the compaction deletes, if there i
   assert.equal(store.runCompactionSlice(), false);
 });
 
-test("a sort by value reads values again that do not fit into its cache, and yields while it does", () => {
+test("a sort by value re-reads values that do not fit in its cache, and yields while reading", () => {
   const harness = new StoreHarness();
   const order = Array.from({ length: 40 }, (_, i) => (i * 7) % 40);
   for (const [i, rank] of order.entries()) {

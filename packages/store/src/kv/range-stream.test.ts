@@ -29,7 +29,7 @@ function rest(source: RangeStream, between?: () => void): RangeChunk[] {
     if (chunk === null) break;
     result.push(chunk);
   }
-  assert.equal(nextChunk(source), null, "a stream that ended stays ended");
+  assert.equal(nextChunk(source), null, "a finished stream keeps returning null");
   return result;
 }
 
@@ -44,7 +44,7 @@ function filled(keysCount: number): StoreHarness {
 }
 
 for (const keysCount of [0, 1, 9, 10, 11, 3000]) {
-  test(`RangeStream of ${keysCount} keys merges to what range() answers`, () => {
+  test(`RangeStream chunks for ${keysCount} keys merge into the range() response`, () => {
     const h = filled(keysCount);
     for (const options of [
       { rangeEnd: "l" },
@@ -68,19 +68,20 @@ for (const keysCount of [0, 1, 9, 10, 11, 3000]) {
   });
 }
 
-test("RangeStream starts with ten keys, then grows and shrinks with the encoded size", () => {
+test("RangeStream starts with ten keys per chunk, then adapts the count to the encoded size", () => {
   const h = filled(0);
   const big = "x".repeat(3000);
   for (let i = 0; i < 200; i++) h.put(`k${String(i).padStart(3, "0")}`, i < 70 ? "" : big);
   const sizes = chunks(h, "k", { rangeEnd: "l" }, 2000).map(
     (chunk) => etcdserverpb.decodeRangeResponse(chunk.body).kvs.length,
   );
-  // Chunks of small keys are far below half of the limit; large values end one above twice of it.
+  // Chunks of small values stay far below half the limit. With large values, a chunk is cut off
+  // once it exceeds twice the limit.
   assert.deepEqual(sizes.slice(0, 9), [10, 20, 40, 2, 2, 2, 2, 2, 2]);
   assert.deepEqual(new Set(sizes.slice(9)), new Set([1]));
 });
 
-test("RangeStream in slices is what range() answers, whatever happens between them", () => {
+test("time-sliced RangeStream matches range() despite changes between slices", () => {
   const seed = 11;
   const random = new SeededRandom(seed);
   const h = new StoreHarness({ readSizes: { sliceKeys: 12, chunkBytes: 100 } });
@@ -112,7 +113,7 @@ test("RangeStream in slices is what range() answers, whatever happens between th
         h.store.runCompactionSlice();
       });
       assert.deepEqual(concatBytes(parts.map((part) => part.body)), expected, what);
-      // The first chunk is begun anew where the store is replaced.
+      // The first chunk is restarted if the store is replaced.
       assert.ok(parts.at(-1)!.revision >= newest, what);
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
@@ -123,7 +124,7 @@ test("RangeStream in slices is what range() answers, whatever happens between th
   assert.ok(compactedCount > 0 && compactedCount < 100, `${compactedCount} were compacted`);
 });
 
-test("RangeStream makes a chunk anew that was given up", () => {
+test("RangeStream rebuilds an abandoned chunk", () => {
   const h = new StoreHarness({ readSizes: { sliceKeys: 4 } });
   for (let i = 0; i < 30; i++) h.put(`k${10 + i}`, "value");
   const expected = h.store.range(rangeRequest("k", { rangeEnd: "l" })).body;
@@ -133,7 +134,7 @@ test("RangeStream makes a chunk anew that was given up", () => {
   assert.notEqual(given.next().done, true);
   given.return(null);
   h.compact(h.store.revision, { isFinished: false });
-  assert.equal(h.store.runCompactionSlice(), false, "nothing holds the revisions any more");
+  assert.equal(h.store.runCompactionSlice(), false, "the revisions are no longer pinned");
   const bodies = [first, ...rest(source)].map((part) => part.body);
   assert.deepEqual(concatBytes(bodies), expected);
 });
@@ -159,7 +160,7 @@ test("RangeStream ignores writes made after it started", () => {
   assert.equal(etcdserverpb.decodeRangeResponse(last!.body).count, 50);
 });
 
-test("RangeStream ends with an error when its revision is compacted in between", () => {
+test("RangeStream fails if its revision is compacted between chunks", () => {
   const h = filled(50);
   const source = stream(h, "k", { rangeEnd: "l" });
   nextChunk(source);
@@ -181,7 +182,7 @@ test("checkRangeStream rejects explicit orders other than by key, and filters", 
   assert.equal(chunks(filled(3), "k", { rangeEnd: "l", sortOrder: SortOrder.ASCEND }).length, 1);
 });
 
-test("RangeStream refuses a future revision at its first chunk", () => {
+test("RangeStream rejects a future revision on the first chunk", () => {
   const h = filled(3);
   const source = stream(h, "k", { rangeEnd: "l", revision: 99 });
   assert.throws(() => nextChunk(source), failsWith("FutureRev"));

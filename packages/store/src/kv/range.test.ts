@@ -19,7 +19,7 @@ function quirkStore(): StoreHarness {
   return h;
 }
 
-test("range() of a fresh store says revision 1, and the first put says 2", () => {
+test("range() on a fresh store reports revision 1, and the first put reports revision 2", () => {
   const h = new StoreHarness();
   assert.equal(h.store.range(rangeRequest("k")).revision, 1);
   assert.equal(h.store.revision, 1);
@@ -36,7 +36,7 @@ test("range() at an old revision returns old data with the current header revisi
   assert.equal(h.store.range(rangeRequest("k", { revision: 2 })).revision, 4);
 });
 
-test("range() refuses future and compacted revisions and reads at the compact revision", () => {
+test("range() rejects future and compacted revisions but can read at the compact revision", () => {
   const h = quirkStore();
   h.compact(4);
   assert.throws(() => h.range("a", { revision: 8 }), failsWith("FutureRev"));
@@ -47,14 +47,14 @@ test("range() refuses future and compacted revisions and reads at the compact re
   assert.throws(() => h.store.range(far), failsWith("FutureRev"));
 });
 
-test("range() of 0x00 to 0x00 returns everything, of key to 0x00 every key from it on", () => {
+test("range() with range_end 0x00 returns all keys from the start key onward", () => {
   const h = quirkStore();
   assert.deepEqual(h.list("\0", ALL), ["a=2@7", "b=9@3", "c=1@4", "d=5@5"]);
   assert.deepEqual(h.list("c", ALL), ["c=1@4", "d=5@5"]);
   assert.deepEqual(h.list("b", { rangeEnd: "d" }), ["b=9@3", "c=1@4"]);
 });
 
-test("range() with an end not above the key is empty and no error", () => {
+test("range() returns an empty result if range_end is not greater than the key", () => {
   const h = quirkStore();
   for (const rangeEnd of ["a", "b"]) {
     const response = h.range("b", { rangeEnd });
@@ -63,7 +63,7 @@ test("range() with an end not above the key is empty and no error", () => {
   }
 });
 
-test("range() takes limit 0 and a negative limit as no limit", () => {
+test("range() treats a zero or negative limit as no limit", () => {
   const h = quirkStore();
   for (const limit of [0, -1]) {
     const response = h.range("a", { ...ALL, limit });
@@ -73,7 +73,7 @@ test("range() takes limit 0 and a negative limit as no limit", () => {
   }
 });
 
-test("range() with a limit says that there is more, and counts all", () => {
+test("range() with a limit sets the more flag and counts all keys", () => {
   const h = quirkStore();
   const response = h.range("a", { ...ALL, limit: 3 });
   assert.equal(response.kvs.length, 3);
@@ -93,7 +93,7 @@ test("range() with count_only ignores limit and filters", () => {
   assert.equal(h.range("zz", { countOnly: true }).count, 0);
 });
 
-test("range() filters by revisions after the fetch: count is of the range, more of the rest", () => {
+test("range() applies revision filters after the fetch, so they affect more but not count", () => {
   const h = quirkStore();
   const filters = [
     [{ minModRevision: 4 }, ["a=2@7", "c=1@4", "d=5@5"]],
@@ -114,7 +114,7 @@ test("range() filters by revisions after the fetch: count is of the range, more 
   assert.deepEqual([single.count, single.kvs.length], [1, 0]);
 });
 
-test("range() filters and sorts old revisions by what they were then", () => {
+test("range() at an old revision filters and sorts by the state at that revision", () => {
   const h = quirkStore();
   h.delete("b"); // 8
   h.put("b", "again"); // 9
@@ -149,7 +149,7 @@ test("range() with an explicit order sorts the whole range before the limit", ()
 
 test("range() without an order but with a target sorts only the first limit + 1 keys", () => {
   const h = quirkStore();
-  // Fetched are a, b, c; by mod revision that is b, c, a.
+  // The range fetches a, b, c, which sort by mod revision as b, c, a.
   const response = h.list("a", { ...ALL, sortTarget: SortTarget.MOD, limit: 2 });
   assert.deepEqual(response, ["b=9@3", "c=1@4"]);
 });
@@ -168,7 +168,7 @@ test("range() with keys_only keeps versions and revisions and drops value and le
   assert.deepEqual([old!.modRevision, old!.version, old!.lease, old!.value.length], [2, 1, 0n, 0]);
 });
 
-test("range() with keys_only by value keeps the lease", () => {
+test("range() with keys_only keeps the lease when sorting by value", () => {
   const h = new StoreHarness();
   h.grant(7n);
   h.put("k", "v", { lease: 7n });
@@ -177,7 +177,7 @@ test("range() with keys_only by value keeps the lease", () => {
   assert.deepEqual([kv!.lease, kv!.value.length], [7n, 0]);
 });
 
-test("range() sees neither a key at its deleting revision nor a reborn one's past", () => {
+test("range() omits a key at its delete revision, and a recreated key starts at version 1", () => {
   const h = new StoreHarness();
   h.put("k", "1"); // 2
   h.delete("k"); // 3
@@ -188,7 +188,7 @@ test("range() sees neither a key at its deleting revision nor a reborn one's pas
   assert.deepEqual([kv!.version, kv!.createRevision, kv!.modRevision], [1, 4, 4]);
 });
 
-test("range() counts an old revision of a large range as a walk would", () => {
+test("range() counts a large range correctly at an old revision", () => {
   const h = new StoreHarness();
   const keys = Array.from({ length: 600 }, (_, i) => `k${String(i).padStart(4, "0")}`);
   for (const key of keys) h.put(key, "v");
@@ -202,7 +202,7 @@ test("range() counts an old revision of a large range as a walk would", () => {
   assert.equal(h.range("k", { rangeEnd: "l", limit: 3, revision: before - 50 }).count, 550);
 });
 
-test("checkRange() refuses an empty key and an unknown order or target", () => {
+test("checkRange() rejects an empty key and an unknown sort order or target", () => {
   const invalid = [{ sortOrder: 99 }, { sortTarget: 5 }, { sortOrder: -1 }];
   assert.throws(() => checkRange(rangeRequest("")), failsWith("EmptyKey"));
   for (const options of invalid) {
@@ -211,7 +211,7 @@ test("checkRange() refuses an empty key and an unknown order or target", () => {
   assert.ok(new RequestError("InvalidSortOption").message.endsWith("invalid sort option"));
 });
 
-test("range() answers any byte in keys, in byte order", () => {
+test("range() supports arbitrary bytes in keys and returns keys in byte order", () => {
   const h = new StoreHarness();
   const keys = ["\xff\xff", "\x80", "a", "\x01", "\0", "\xff", "\x7f"];
   for (const key of keys) h.put(key, "v");

@@ -53,7 +53,7 @@ test("checkTxn() allows 128 operations in each branch and not 129", () => {
   assert.throws(() => check({ compare: many }), failsWith("TooManyOps"));
 });
 
-test("checkTxn() charges nested operations to those above them, not to their siblings", () => {
+test("checkTxn() counts nested operations together with their ancestors, not their siblings", () => {
   const outer = ops(98, "outer");
   check({ success: [...outer, nested({ success: ops(29) })] });
   assert.throws(
@@ -66,12 +66,12 @@ test("checkTxn() charges nested operations to those above them, not to their sib
   });
 });
 
-test("checkTxn() calls an operation without content a key that is not found", () => {
+test("checkTxn() rejects an empty operation with KeyNotFound", () => {
   assert.throws(() => check({ success: [{}] }), failsWith("KeyNotFound"));
   assert.throws(() => check({ failure: [nested({ success: [{}] })] }), failsWith("KeyNotFound"));
 });
 
-test("checkTxn() checks each operation as if it stood alone", () => {
+test("checkTxn() validates each operation like a standalone request", () => {
   const cases: [Op, string][] = [
     [put(""), "EmptyKey"],
     [del(""), "EmptyKey"],
@@ -88,7 +88,7 @@ test("checkTxn() checks each operation as if it stood alone", () => {
   assert.throws(() => check({ compare: [compare("", {})], success: [{}] }), failsWith("EmptyKey"));
 });
 
-test("checkTxn() finds keys that are put twice or put and deleted", () => {
+test("checkTxn() rejects a key that is put twice, or both put and deleted", () => {
   const clashes: Op[][] = [
     [put("a"), put("a")],
     [put("b"), del("a", "c")],
@@ -107,7 +107,7 @@ test("checkTxn() finds keys that are put twice or put and deleted", () => {
   }
 });
 
-test("checkTxn() accepts what etcd accepts, oddities included", () => {
+test("checkTxn() accepts what etcd accepts, including its quirks", () => {
   const fine: Op[][] = [
     [del("a", "c"), del("b", "d"), range("a"), range("a")],
     [put("a"), put("b"), del("c", "d")],
@@ -116,7 +116,7 @@ test("checkTxn() accepts what etcd accepts, oddities included", () => {
     [nested({ success: [put("a")], failure: [del("a")] })],
     // A put in an earlier nested transaction and a delete in a later one.
     [nested({ success: [put("b")] }), nested({ success: [del("a", "c")] })],
-    // An open-ended delete is never seen to overlap.
+    // Overlap with an open-ended delete is never detected.
     [del("b", "\0"), put("b")],
     [put("c"), del("b", "\0")],
     // An inverted range deletes nothing.
@@ -126,7 +126,7 @@ test("checkTxn() accepts what etcd accepts, oddities included", () => {
   check({ success: [put("a")], failure: [put("a")] });
 });
 
-test("checkTxn() judges tens of thousands of nested deletes and puts in little time", () => {
+test("checkTxn() validates tens of thousands of nested deletes and puts quickly", () => {
   const leaf = (i: number): Txn => ({
     success: Array.from({ length: 40 }, (_, j) => del(`d${i}.${j}`)),
   });
@@ -140,7 +140,7 @@ test("checkTxn() judges tens of thousands of nested deletes and puts in little t
   assert.throws(() => checkTxn(clash, { maxTxnOps: 128 }), failsWith("DuplicateKey"));
 });
 
-test("isReadOnlyTxn() and isSerializableTxn() look at both branches", () => {
+test("isReadOnlyTxn() and isSerializableTxn() check both branches", () => {
   const local = range("a", { serializable: true });
   const cases: [Txn, boolean, boolean][] = [
     [{}, true, true],
@@ -157,7 +157,7 @@ test("isReadOnlyTxn() and isSerializableTxn() look at both branches", () => {
 
 // Comparisons --------------------------------------------------------------------------------
 
-test("txn compares a missing key with 0, except its value, which never holds", () => {
+test("txn treats a missing key's fields as 0, but a comparison of its value always fails", () => {
   const h = new StoreHarness();
   assert.ok(holds(h, compare("x", { target: VERSION, version: 0n })));
   assert.ok(holds(h, compare("x", { target: CREATE, createRevision: 0n })));
@@ -198,7 +198,7 @@ test("txn compares every target with every result", () => {
   }
 });
 
-test("txn takes an operand of another target, and none, as zero or empty", () => {
+test("txn treats a missing or mismatched operand as zero or empty", () => {
   const h = new StoreHarness();
   h.put("k", "");
   assert.ok(holds(h, compare("k", { target: VERSION, result: GREATER, modRevision: 9n })));
@@ -206,7 +206,7 @@ test("txn takes an operand of another target, and none, as zero or empty", () =>
   assert.ok(!holds(h, compare("k", { target: MOD, result: EQUAL })));
 });
 
-test("txn takes an unknown result as true and an unknown target as equal", () => {
+test("txn treats an unknown result as true and an unknown target as equal", () => {
   const h = new StoreHarness();
   h.put("k", "v");
   assert.ok(holds(h, compare("k", { target: VERSION, result: 9, version: 77n })));
@@ -214,7 +214,7 @@ test("txn takes an unknown result as true and an unknown target as equal", () =>
   assert.ok(!holds(h, compare("k", { target: 9, result: LESS })));
 });
 
-test("txn compares a range with every key in it", () => {
+test("txn applies a range comparison to every key in the range", () => {
   const h = new StoreHarness();
   h.put("a", "1");
   h.put("b", "1");
@@ -229,7 +229,7 @@ test("txn compares a range with every key in it", () => {
   assert.ok(!holds(h, compare("x", { target: VALUE, result: NOT_EQUAL, value: bytes("v") }, "z")));
 });
 
-test("txn needs all of its comparisons to hold", () => {
+test("txn succeeds only if all of its comparisons hold", () => {
   const h = new StoreHarness();
   const yes = compare("x", { target: VERSION, version: 0n });
   const no = compare("x", { target: VERSION, version: 1n });
@@ -241,7 +241,7 @@ test("txn needs all of its comparisons to hold", () => {
 
 // Execution ----------------------------------------------------------------------------------
 
-test("txn operations see those before them; headers carry the revision seen or made", () => {
+test("txn operations see earlier operations, and each header has the revision read or written", () => {
   const h = new StoreHarness();
   h.put("old", "1"); // 2
   const outcome = h.apply({
@@ -262,7 +262,7 @@ test("txn operations see those before them; headers carry the revision seen or m
   );
 });
 
-test("txn range at the revision that the txn is about to make fails, and nothing changes", () => {
+test("txn range at the txn's own pending revision fails and changes nothing", () => {
   const h = new StoreHarness();
   h.put("a", "1");
   const future = [put("b"), range("a", { revision: 3 })];
@@ -290,7 +290,7 @@ test("txn puts share one revision and are numbered in execution order", () => {
   assert.deepEqual(stored, ["2.0 b", "2.1 a", "2.2 c"]);
 });
 
-test("txn tombstones have keys of 18 bytes and records of the key alone", () => {
+test("txn tombstones have 18-byte backend keys, and records that contain only the key", () => {
   const h = new StoreHarness();
   h.put("a", "1");
   h.put("b", "1");
@@ -304,7 +304,7 @@ test("txn tombstones have keys of 18 bytes and records of the key alone", () => 
   assert.deepEqual(stored, ["4.1 0a0161", "4.2 0a0162"]);
 });
 
-test("txn whose deletes hit nothing leaves the revision", () => {
+test("txn whose deletes match nothing does not advance the revision", () => {
   const h = new StoreHarness();
   h.put("a", "1");
   const outcome = h.apply({ txn: { success: [del("x", "z")] } });
@@ -325,7 +325,7 @@ test("nested txn comparisons see the state before the outer txn", () => {
   assert.deepEqual(h.list("n", { rangeEnd: "z" }), ["yes=v@2"]);
 });
 
-test("nested txn has an empty header, and its operations have theirs", () => {
+test("nested txn has an empty header, but its operations have populated headers", () => {
   const h = new StoreHarness();
   const response = h.txn({ success: [nested({ success: [put("a")] })] });
   const inner = response.responses[0]!.responseTxn!;
@@ -349,7 +349,7 @@ test("txn checks only the branch it takes", () => {
   assert.deepEqual(h.list("a"), ["a=v@2"]);
 });
 
-test("txn put with ignore_value fails for a key made by the same txn, and works for an old one", () => {
+test("txn put with ignore_value fails for a key created in the same txn, and works for an existing key", () => {
   const h = new StoreHarness();
   const keep: Op = { requestPut: { key: bytes("b"), ignoreValue: true } };
   assert.equal(

@@ -5,7 +5,7 @@ import { DueHeap } from "./due-heap.ts";
 
 const SEED = 63;
 
-test(`the first row is always one that is due first (seed ${SEED})`, () => {
+test(`the first row always has the earliest due time (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const heap = new DueHeap(4);
   const model = new Map<number, number>();
@@ -30,7 +30,7 @@ test(`the first row is always one that is due first (seed ${SEED})`, () => {
   }
 });
 
-test("remove() takes no notice of a row that is not in", () => {
+test("remove() ignores a row that is not in the heap", () => {
   const heap = new DueHeap(1);
   heap.remove(0);
   heap.remove(1000);

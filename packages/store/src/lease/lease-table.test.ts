@@ -5,12 +5,12 @@ import { LeaseTable } from "./lease-table.ts";
 
 const SEED = 64;
 
-test(`find() knows exactly the leases added and not removed (seed ${SEED})`, () => {
+test(`find() returns exactly the leases that were added and not removed (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const table = new LeaseTable(SEED);
   const model = new Map<bigint, number>();
-  // Few ids, counting up as etcd makes them, and their negatives and mirror images: many meet
-  // in the same buckets, so removal must keep the chains whole.
+  // Use a few sequential IDs, as etcd generates them, plus negated and shifted variants. Many
+  // collide in the same buckets, so removal must keep the chains intact.
   const randomId = () => {
     const low = BigInt(random.below(300));
     return random.pick([low, -low, low << 32n, (0x694da1f8n << 32n) | low, low << 56n]);
@@ -35,7 +35,7 @@ test(`find() knows exactly the leases added and not removed (seed ${SEED})`, () 
   assert.ok(table.size > 100);
 });
 
-test("ids are any 64-bit integers, signed or not", () => {
+test("IDs can be any signed or unsigned 64-bit integer", () => {
   const table = new LeaseTable(SEED);
   const row = table.add(-1n);
   assert.equal(table.find(0xffff_ffff_ffff_ffffn), row);
@@ -44,7 +44,7 @@ test("ids are any 64-bit integers, signed or not", () => {
   assert.equal(table.find(1n << 63n), lowest);
 });
 
-test("a table that grows moves its rows with the changes that follow, and finds them all meanwhile", () => {
+test("a growing table rehashes incrementally and finds every row during the rehash", () => {
   const table = new LeaseTable(SEED);
   const rows = new Map<bigint, number>();
   let next = 0n;
@@ -63,7 +63,7 @@ test("a table that grows moves its rows with the changes that follow, and finds 
     Math.imul = imul;
   }
   assert.equal(table.capacity, 2 * capacity);
-  // Three for each row that is hashed.
+  // Hashing a row takes three multiplications.
   assert.ok(multiplications < 1000, `${multiplications} multiplications`);
   for (let i = 0; i < 60; i++) {
     const id = BigInt(i * 67);

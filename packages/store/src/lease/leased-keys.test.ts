@@ -10,7 +10,7 @@ function filled(count: number): { keys: LeasedKeys; names: string[] } {
   return { keys, names };
 }
 
-test("many keys are held once each", () => {
+test("a large set stores each key once", () => {
   const { keys, names } = filled(3 * SPREAD_FROM_KEYS);
   for (const name of names) keys.add(name);
   const gone = names.splice(0, SPREAD_FROM_KEYS);
@@ -21,7 +21,7 @@ test("many keys are held once each", () => {
 });
 
 for (const count of [SPREAD_FROM_KEYS - 10, 2 * SPREAD_FROM_KEYS]) {
-  test(`${count} keys are listed as they were, while more come than are listed`, () => {
+  test(`a listing of ${count} keys is a snapshot, even if keys are added faster than they are listed`, () => {
     const { keys, names } = filled(count);
     const listing = new KeyListing(keys);
     const steps = listing.list(100);

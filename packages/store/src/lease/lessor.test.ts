@@ -23,7 +23,7 @@ import { visitPackedKeys } from "./packed-keys.ts";
 
 const ELECTION_MS = 1000;
 
-/** A lessor on a backend, and a clock that only moves when told. */
+/** A lessor on an in-memory backend, with a manually advanced clock. */
 class Fixture {
   readonly backend: MemoryBackend;
   readonly lessor: Lessor;
@@ -73,7 +73,7 @@ function refuses(code: string): (error: unknown) => boolean {
   return (error) => error instanceof RequestError && error.code === code;
 }
 
-test("grant() raises a TTL below the minimum, refuses one above the limit (63)", () => {
+test("grant() raises a TTL below the minimum and rejects one above the limit (63)", () => {
   const f = new Fixture();
   assert.equal(f.grant(1n, 0), 2);
   assert.equal(f.grant(2n, -5), 2);
@@ -83,7 +83,7 @@ test("grant() raises a TTL below the minimum, refuses one above the limit (63)",
   assert.equal(f.lessor.exists(5n), false);
 });
 
-test("grant() refuses id 0 and an id in use, takes a negative one (64)", () => {
+test("grant() rejects ID 0 and duplicate IDs, and accepts negative IDs (64)", () => {
   const f = new Fixture();
   f.grant(-7n, 10);
   assert.equal(f.lessor.exists(-7n), true);
@@ -93,7 +93,7 @@ test("grant() refuses id 0 and an id in use, takes a negative one (64)", () => {
   assert.throws(() => f.grant(-7n, MAX_TTL_SECONDS + 1), refuses("LeaseTTLTooLarge"));
 });
 
-test("a lease is stored as a leasepb.Lease under its id, and removed with it", () => {
+test("a lease is stored as a leasepb.Lease keyed by its ID, and remove() deletes the record", () => {
   const f = new Fixture();
   f.grant(0x694da1f843e8a30bn, 60);
   f.grant(-1n, 1);
@@ -106,7 +106,7 @@ test("a lease is stored as a leasepb.Lease under its id, and removed with it", (
   assert.deepEqual(f.records(), [["694da1f843e8a30b", record]]);
 });
 
-test("keysOf() gives attached keys in byte order, without those detached", () => {
+test("keysOf() returns attached keys in byte order and omits detached keys", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   f.grant(2n, 10);
@@ -131,7 +131,7 @@ test("keysOf() gives attached keys in byte order, without those detached", () =>
   assert.throws(() => f.lessor.attach(3n, "k"), /not found/);
 });
 
-test("packedKeysOf() gives the keys of its first step, whatever changes between two", () => {
+test("packedKeysOf() returns the keys as of its first step, despite changes between steps", () => {
   const seed = 7;
   const random = new SeededRandom(seed);
   const f = new Fixture();
@@ -149,7 +149,7 @@ test("packedKeysOf() gives the keys of its first step, whatever changes between 
     const turnover = random.below(4);
     for (; step.done !== true; step = steps.next()) {
       for (let k = 0; k < turnover; k++) change();
-      // Now and then all go at once, and others come.
+      // Occasionally detach all keys in one go; later steps attach new ones.
       if (random.below(50) === 0) for (const key of f.lessor.keysOf(1n)) f.lessor.detach(1n, key);
     }
     const keys: string[] = [];
@@ -159,7 +159,7 @@ test("packedKeysOf() gives the keys of its first step, whatever changes between 
   assert.equal(f.lessor.packedKeysOf(2n, 1).next().value, null);
 });
 
-test("areKeysIn() is what a look at each key says", () => {
+test("areKeysIn() matches checking each key individually", () => {
   const seed = 3;
   const random = new SeededRandom(seed);
   const f = new Fixture();
@@ -175,7 +175,7 @@ test("areKeysIn() is what a look at each key says", () => {
   ].map((spans) => new PermittedRanges(spans));
   const responses = [0, 0];
   for (let i = 0; i < 3000; i++) {
-    // At times the lease has few keys, or those of one end.
+    // In some phases the lease has few keys, or only keys from one end of the range.
     if (random.below(3) === 0) f.lessor.attach(1n, key());
     else f.lessor.detach(1n, i % 1000 < 500 ? key() : (f.lessor.keysOf(1n).at(-1) ?? ""));
     for (const ranges of users) {
@@ -188,7 +188,7 @@ test("areKeysIn() is what a look at each key says", () => {
   assert.equal(f.lessor.areKeysIn(2n, users[0]!), true, "there is no such lease");
 });
 
-test("a new lease in the place of a removed one has none of its keys", () => {
+test("a lease that reuses a removed lease's row does not inherit its keys", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   f.lessor.attach(1n, "k");
@@ -198,7 +198,7 @@ test("a new lease in the place of a removed one has none of its keys", () => {
   assert.equal(f.lessor.exists(1n), false);
 });
 
-test("a lease expires when its TTL has passed, not a moment before", () => {
+test("a lease expires exactly when its TTL has elapsed", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   f.nowMs += 9999.9;
@@ -212,7 +212,7 @@ test("a lease expires when its TTL has passed, not a moment before", () => {
   assert.equal(f.lessor.nextExpiryMs, Number.POSITIVE_INFINITY);
 });
 
-test("isExpired() is false for a lease that was granted anew under the id of one that ended", () => {
+test("isExpired() is false for a new lease that reuses the ID of an expired lease", () => {
   const f = new Fixture();
   f.grant(1n, 2);
   assert.equal(f.lessor.isExpired(1n, f.nowMs + 1999), false);
@@ -227,7 +227,7 @@ test("isExpired() is false for a lease that was granted anew under the id of one
   assert.equal(f.lessor.isExpired(1n, f.nowMs), false);
 });
 
-test("takeExpired() hands out an unfinished one again after the request timeout", () => {
+test("takeExpired() returns an unrevoked lease again after the request timeout", () => {
   const f = new Fixture();
   f.grant(1n, 2);
   f.nowMs += 2000;
@@ -239,7 +239,7 @@ test("takeExpired() hands out an unfinished one again after the request timeout"
   assert.equal(f.lessor.counters.expiredTotal, 1);
 });
 
-test("takeExpired() hands out a bounded number at once, the rest at the next call", () => {
+test("takeExpired() returns a bounded number of leases per call", () => {
   const f = new Fixture();
   const count = EXPIRED_PER_PICK_UP * 2 + 1;
   for (let i = 1; i <= count; i++) f.grant(BigInt(i), 2);
@@ -267,7 +267,7 @@ test("renew() restarts the full TTL on the primary", () => {
   assert.equal(f.lessor.counters.renewedTotal, 1);
 });
 
-test("renew() tells unknown leases (65), expired ones and other members apart", () => {
+test("renew() distinguishes unknown leases (65), expired leases and non-primary members", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   assert.equal(f.lessor.renew(2n, f.nowMs), "unknown");
@@ -277,7 +277,7 @@ test("renew() tells unknown leases (65), expired ones and other members apart", 
   assert.equal(f.lessor.renew(1n, f.nowMs), "not primary");
 });
 
-test("whenSettled() calls when the revoke is applied, or the leader is none any more", () => {
+test("whenSettled() fires when the revoke is applied or the member loses leadership", () => {
   const f = new Fixture();
   const calls: string[] = [];
   f.grant(1n, 10);
@@ -298,7 +298,7 @@ test("whenSettled() calls when the revoke is applied, or the leader is none any 
   assert.equal(calls.length, 5);
 });
 
-test("timeToLive() rounds down, and knows nothing of unknown leases (66)", () => {
+test("timeToLive() rounds down, and returns null for unknown leases (66)", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   assert.equal(f.lessor.timeToLive(2n, f.nowMs), null);
@@ -312,7 +312,7 @@ test("timeToLive() rounds down, and knows nothing of unknown leases (66)", () =>
   assert.equal(f.remaining(1n), 0);
 });
 
-test("list() is in order of the end on the primary, of the id elsewhere", () => {
+test("list() sorts by expiry on the primary and by ID on other members", () => {
   const f = new Fixture();
   f.grant(3n, 20);
   f.grant(-9n, 15);
@@ -325,7 +325,7 @@ test("list() is in order of the end on the primary, of the id elsewhere", () => 
   assert.deepEqual(f.lessor.list(), [-9n, 2n, 3n]);
 });
 
-test("listInSteps() gives the leases of its first step, whatever comes between two", () => {
+test("listInSteps() returns the leases as of its first step, despite changes between steps", () => {
   const seed = 72;
   const random = new SeededRandom(seed);
   for (const isPrimary of [true, false]) {
@@ -366,7 +366,7 @@ test("nothing expires on a member that is not primary", () => {
   assert.deepEqual(f.takeExpired(), []);
 });
 
-test("promote() restarts every lease with an election timeout on top (69)", () => {
+test("promote() restarts every lease's TTL and adds an election timeout (69)", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   f.nowMs += 9000;
@@ -379,7 +379,7 @@ test("promote() restarts every lease with an election timeout on top (69)", () =
   assert.deepEqual(f.takeExpired(), [1n]);
 });
 
-test("promote() takes what remained at the last checkpoint", () => {
+test("promote() uses the remaining TTL from the last checkpoint", () => {
   const f = new Fixture();
   f.grant(1n, 1000);
   f.grant(2n, 1000);
@@ -389,7 +389,7 @@ test("promote() takes what remained at the last checkpoint", () => {
   assert.equal(f.remaining(2n), 1001);
 });
 
-test("promote() spreads many leases that would end together, none earlier", () => {
+test("promote() spreads out simultaneous expiries without moving any earlier", () => {
   const f = new Fixture();
   const count = 3000;
   for (let i = 1; i <= count; i++) f.grant(BigInt(i), 60);
@@ -410,7 +410,7 @@ test("promote() spreads many leases that would end together, none earlier", () =
   );
 });
 
-test("promote() leaves fewer than a thousand leases as they are", () => {
+test("promote() does not spread out fewer than a thousand leases", () => {
   const f = new Fixture();
   for (let i = 1; i <= 999; i++) f.grant(BigInt(i), 60);
   f.promote();
@@ -418,7 +418,7 @@ test("promote() leaves fewer than a thousand leases as they are", () => {
   assert.equal(f.takeExpired().length + f.takeExpired().length, 999);
 });
 
-test("checkpoint() ignores unknown leases and is stored only where it is persistent", () => {
+test("checkpoint() ignores unknown leases and writes to the backend only if isPersistent is set", () => {
   const f = new Fixture({ isPrimary: false });
   f.grant(1n, 1000);
   const checkpoints = [
@@ -436,13 +436,13 @@ test("checkpoint() ignores unknown leases and is stored only where it is persist
   assert.equal(f.restored().hasCheckpoint(1n), false);
 });
 
-test("takeCheckpoints() names long leases every five minutes, rounding up", () => {
+test("takeCheckpoints() returns long-lived leases every five minutes, rounding the TTL up", () => {
   const f = new Fixture({ hasCheckpoints: true });
   f.grant(1n, 900);
   f.grant(2n, 300);
   f.grant(3n, 901);
   f.nowMs += CHECKPOINT_INTERVAL_MS - 1;
-  // Half of its life is over, and nobody has renewed it.
+  // Lease 2 has gone more than half its TTL without a renewal.
   assert.deepEqual(f.lessor.takeCheckpoints(f.nowMs), [{ ID: 2n, remainingTTL: 1 }]);
   f.nowMs += 1.5;
   const due = f.lessor.takeCheckpoints(f.nowMs).sort((a, b) => Number(a.ID - b.ID));
@@ -466,7 +466,7 @@ test("takeCheckpoints() names long leases every five minutes, rounding up", () =
   assert.deepEqual(f.lessor.takeCheckpoints(f.nowMs), []);
 });
 
-test("takeCheckpoints() fills one entry at a time", () => {
+test("takeCheckpoints() returns at most one log entry's worth of checkpoints per call", () => {
   const f = new Fixture({ hasCheckpoints: true });
   for (let i = 1; i <= CHECKPOINTS_PER_ENTRY + 5; i++) f.grant(BigInt(i), 1000);
   f.nowMs += CHECKPOINT_INTERVAL_MS;
@@ -475,7 +475,7 @@ test("takeCheckpoints() fills one entry at a time", () => {
   assert.equal(f.lessor.takeCheckpoints(f.nowMs).length, 0);
 });
 
-test("without the option only leases get a checkpoint that are not renewed for half their life", () => {
+test("without hasCheckpoints, only leases not renewed for half their TTL are checkpointed", () => {
   const f = new Fixture();
   f.grant(1n, 1000);
   f.grant(2n, 1000);
@@ -487,7 +487,7 @@ test("without the option only leases get a checkpoint that are not renewed for h
   assert.deepEqual(f.lessor.takeCheckpoints(f.nowMs), [{ ID: 1n, remainingTTL: 500 }]);
 });
 
-test("a renewal while a checkpoint is on its way knows that it must be taken back", () => {
+test("hasCheckpoint() is true for an in-flight checkpoint, so that a renewal clears it", () => {
   const f = new Fixture();
   f.grant(1n, 20);
   assert.equal(f.lessor.hasCheckpoint(1n), false);
@@ -498,7 +498,7 @@ test("a renewal while a checkpoint is on its way knows that it must be taken bac
   assert.equal(f.lessor.hasCheckpoint(1n), false);
 });
 
-test("takeLastCheckpoints() names all that is older than a second", () => {
+test("takeLastCheckpoints() returns all leases older than one second", () => {
   const f = new Fixture();
   f.grant(1n, 20);
   f.nowMs += 8000;
@@ -506,7 +506,7 @@ test("takeLastCheckpoints() names all that is older than a second", () => {
   assert.deepEqual(f.lessor.takeLastCheckpoints(f.nowMs), [{ ID: 1n, remainingTTL: 12 }]);
 });
 
-test("takeForgotten() names what has a checkpoint until the log has taken that back", () => {
+test("takeForgotten() returns checkpointed leases until a log entry clears their checkpoints", () => {
   const f = new Fixture();
   const write = (checkpoints: { ID: bigint; remainingTTL: number }[]): void =>
     f.lessor.checkpoint(checkpoints, { isPersistent: true, nowMs: f.nowMs });
@@ -537,7 +537,7 @@ test("takeForgotten() names what has a checkpoint until the log has taken that b
   assert.equal(f.lessor.hasCheckpointsToWrite(f.nowMs), false);
 });
 
-test("leases come back from the backend, with the minimum TTL of the new flags", () => {
+test("leases are restored from the backend with the newly configured minimum TTL", () => {
   const f = new Fixture();
   for (let i = 1; i <= 200; i++) f.grant(BigInt(i * (i % 2 === 0 ? 1 : -1)), i);
   f.lessor.attach(200n, "k");
@@ -550,7 +550,7 @@ test("leases come back from the backend, with the minimum TTL of the new flags",
   assert.deepEqual(lessor.keysOf(200n), []);
 });
 
-test("reload() starts over from another backend", () => {
+test("reload() discards all state and loads from another backend", () => {
   const f = new Fixture();
   f.grant(1n, 10);
   f.lessor.attach(1n, "k");
@@ -571,7 +571,7 @@ test("reload() starts over from another backend", () => {
   assert.equal(other.records().length, 1);
 });
 
-test("a stored lease that cannot be read is corruption", () => {
+test("an unreadable lease record throws CorruptionError", () => {
   const id = utf8ToBytes("\0\0\0\0\0\0\0\x01");
   for (const [key, value] of [
     [utf8ToBytes("short"), leasepb.encodeLease({ ID: 1n, TTL: 5 })],
@@ -584,7 +584,7 @@ test("a stored lease that cannot be read is corruption", () => {
   }
 });
 
-test("counters follow grants, revokes and the TTLs granted", () => {
+test("counters track grants, revokes and granted TTLs", () => {
   const f = new Fixture();
   for (const ttl of [2, 3, 4, 60, MAX_TTL_SECONDS]) f.grant(BigInt(ttl), ttl);
   f.lessor.remove(3n);
@@ -601,7 +601,7 @@ test("counters follow grants, revokes and the TTLs granted", () => {
 
 const SEED = 68;
 
-test(`against a model: never early, never forgotten, through leader changes (seed ${SEED})`, () => {
+test(`model test: leases never expire early or get lost across leader changes (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   for (let round = 0; round < 20; round++) {
     const f = new Fixture();
@@ -641,12 +641,13 @@ test(`against a model: never early, never forgotten, through leader changes (see
           f.lessor.remove(known);
           endMs.delete(known);
         } else if (expired.has(known)) {
-          // The revoke was lost: it comes again after the retry time.
+          // Simulate a lost revoke. The lease is returned again after the retry interval.
           f.nowMs += EXPIRED_RETRY_MS;
           assert.ok(f.takeExpired().includes(known));
           f.lessor.remove(known);
           endMs.delete(known);
-          // Others may have ended meanwhile and were handed out just now.
+          // Other leases may have expired during the retry interval, and were returned by the same
+          // call.
           for (const [other, otherEnd] of endMs) {
             if (otherEnd > f.nowMs) continue;
             f.lessor.remove(other);

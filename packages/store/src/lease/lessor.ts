@@ -172,7 +172,7 @@ export class Lessor implements LeaseCommands {
     this.#restore();
   }
 
-  // Through the log --------------------------------------------------------------------------
+  // Applied from the Raft log ----------------------------------------------------------------
 
   exists(id: bigint): boolean {
     return this.#table.find(id) >= 0;
@@ -313,7 +313,7 @@ export class Lessor implements LeaseCommands {
     }
   }
 
-  // On the primary ---------------------------------------------------------------------------
+  // Primary only -----------------------------------------------------------------------------
 
   /** Runs `promoteInSteps` to completion without yielding. */
   promote(options: { nowMs: number; extendMs: number }): void {

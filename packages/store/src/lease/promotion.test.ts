@@ -1,4 +1,4 @@
-/** A promotion in steps, and what may come between two of them. */
+/** Tests incremental promotion, and operations that run between its steps. */
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -11,7 +11,7 @@ const ELECTION_MS = 1000;
 const START_MS = 5_000_000;
 const SEED = 71;
 
-/** A member that is about to lead, with leases 1, 2 and so on. */
+/** Returns the lessor of a follower, with leases numbered from 1 to `leasesCount`. */
 function follower(leasesCount: number, ttlSeconds: (id: number) => number): Lessor {
   const lessor = new Lessor({ backend: new MemoryBackend(), minTtlSeconds: 2 });
   for (let id = 1; id <= leasesCount; id++) {
@@ -24,11 +24,12 @@ function promotion(lessor: Lessor, stepRows?: number): Generator<void, void> {
   return lessor.promoteInSteps({ nowMs: START_MS, extendMs: ELECTION_MS }, stepRows);
 }
 
-test("no step starts more than a bounded number of leases", () => {
+test("each step starts a bounded number of leases", () => {
   const count = 3 * PROMOTION_STEP_ROWS + 1;
   const lessor = follower(count, () => 1_000_000);
   const steps = promotion(lessor);
-  // What remains of all leases changes behind each step, so the end of one tells its step.
+  // Change every lease's remaining TTL after each step, so that a lease's expiry reveals which step
+  // started it.
   for (let step = 1; steps.next().done !== true; step++) {
     const checkpoints = Array.from({ length: count }, (_, i) => {
       return { ID: BigInt(i + 1), remainingTTL: step * 1000 };
@@ -44,7 +45,7 @@ test("no step starts more than a bounded number of leases", () => {
   assert.equal(Math.max(...started.values()), PROMOTION_STEP_ROWS);
 });
 
-test(`leases come, go and are asked for between two steps (seed ${SEED})`, () => {
+test(`leases can be granted, revoked and queried between steps (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   for (let round = 0; round < 20; round++) {
     const where = `round ${round}`;
@@ -56,7 +57,9 @@ test(`leases come, go and are asked for between two steps (seed ${SEED})`, () =>
     });
     let nowMs = START_MS;
     let lastId = 3000n;
-    /** Before these times the leases must not end; those of a grant are exact. */
+    /**
+     * Earliest allowed expiry of each lease. It is exact for leases granted during the promotion.
+     */
     const dueMs = new Map<bigint, number>();
     for (const [id, ttl] of ttls) dueMs.set(id, START_MS + ELECTION_MS + ttl * 1000);
     const granted = new Set<bigint>();
@@ -74,7 +77,11 @@ test(`leases come, go and are asked for between two steps (seed ${SEED})`, () =>
         } else assert.equal(lessor.renew(id, nowMs), "not primary");
       }
       nowMs += random.below(20);
-      assert.deepEqual(lessor.takeExpired(nowMs + 1e9), [], "nothing ends before the last step");
+      assert.deepEqual(
+        lessor.takeExpired(nowMs + 1e9),
+        [],
+        "no lease expires before the last step",
+      );
       assert.deepEqual(lessor.takeCheckpoints(nowMs + 1e9), []);
     }
     assert.equal(lessor.isPrimary, true);
@@ -102,7 +109,7 @@ test(`leases come, go and are asked for between two steps (seed ${SEED})`, () =>
   }
 });
 
-test("a demotion ends the promotion, and a new one starts all leases again", () => {
+test("a demotion cancels the promotion, and a new promotion restarts all leases", () => {
   const lessor = follower(500, () => 10);
   const first = promotion(lessor, 100);
   first.next();
@@ -118,7 +125,7 @@ test("a demotion ends the promotion, and a new one starts all leases again", () 
   const third = lessor.promoteInSteps({ nowMs: START_MS + 70_000, extendMs: ELECTION_MS }, 100);
   third.next();
   assert.equal(second.next().done, true);
-  assert.equal(lessor.isPrimary, false, "the second one has ended without effect");
+  assert.equal(lessor.isPrimary, false, "the second promotion was canceled and had no effect");
   while (third.next().done !== true);
   assert.equal(lessor.isPrimary, true);
   assert.deepEqual(lessor.takeExpired(START_MS + 80_999), []);
@@ -129,7 +136,7 @@ test("a demotion ends the promotion, and a new one starts all leases again", () 
   assert.equal(new Set(expired).size, 501);
 });
 
-test("a store that is replaced ends the promotion", () => {
+test("replacing the store cancels the promotion", () => {
   const lessor = follower(500, () => 10);
   const steps = promotion(lessor, 100);
   steps.next();

@@ -16,7 +16,7 @@ function counts(ends: readonly number[]): Map<number, number> {
   return result;
 }
 
-test("what is too many for one second goes into the next ones", () => {
+test("expiries above the per-second limit overflow into the following seconds", () => {
   assert.deepEqual(
     [...counts(spread(new Array<number>(2000).fill(60), 750))],
     [
@@ -27,18 +27,18 @@ test("what is too many for one second goes into the next ones", () => {
   );
 });
 
-test("an end takes the first second from its own on that has room", () => {
+test("an expiry is assigned to the first non-full second at or after the requested one", () => {
   assert.deepEqual(spread([10, 10, 10, 12, 11, 10, 30, 10], 2), [10, 10, 11, 12, 11, 12, 30, 13]);
 });
 
-test("a long time to live is kept to the second, and spread as well", () => {
+test("long TTLs keep one-second precision and are also spread", () => {
   const long = 9_000_000_000;
   assert.deepEqual(spread([long, 5, long, long], 1), [long, 5, long + 1, long + 2]);
-  // The last place is followed by the first one.
+  // The last slot wraps around to the first.
   assert.deepEqual(spread([65_535, 65_535, 65_536], 1), [65_535, 65_536, 65_537]);
 });
 
-test(`no end comes earlier or later than it must, no second takes too many (seed ${SEED})`, () => {
+test(`each expiry gets the earliest second that is below the limit (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   for (let round = 0; round < 200; round++) {
     const perSecond = 1 + random.below(5);

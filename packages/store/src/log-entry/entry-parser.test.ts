@@ -24,7 +24,7 @@ function slice(put: PutFields): Record<string, unknown> {
   };
 }
 
-test("EntryParser reads the live bytes of a put", () => {
+test("EntryParser parses a captured put entry", () => {
   const parser = new EntryParser();
   parser.parse(fromHex("220a0a03666f6f1203626172 a206 0a 08 85c6a29f84bfe8a669"));
   assert.equal(parser.field, RequestField.PUT);
@@ -41,7 +41,7 @@ test("EntryParser reads the live bytes of a put", () => {
   });
 });
 
-test("EntryParser reads the live bytes of an alarm request without content", () => {
+test("EntryParser parses a captured empty alarm request", () => {
   const parser = new EntryParser();
   parser.parse(fromHex("5200 a206 02 0801"));
   assert.equal(parser.field, RequestField.ALARM);
@@ -49,7 +49,7 @@ test("EntryParser reads the live bytes of an alarm request without content", () 
   assert.equal(parser.requestId, 1n);
 });
 
-test("EntryParser prefers the legacy id and knows the caller", () => {
+test("EntryParser prefers the legacy ID and parses the caller", () => {
   const parser = new EntryParser();
   const encode = etcdserverpb.encodeInternalRaftRequest;
   parser.parse(
@@ -68,7 +68,7 @@ test("EntryParser prefers the legacy id and knows the caller", () => {
   assert.equal(parser.field, RequestField.CLUSTER_VERSION_SET);
 });
 
-test("EntryParser reads the same caller again and again, and never an id with it", () => {
+test("EntryParser parses each request ID even if the caller repeats", () => {
   const parser = new EntryParser();
   const encode = etcdserverpb.encodeInternalRaftRequest;
   const ann = { username: "ann", authRevision: 9 };
@@ -83,7 +83,7 @@ test("EntryParser reads the same caller again and again, and never an id with it
     assert.equal(parser.requestId, ID);
     assert.deepEqual(parser.caller, caller);
   }
-  // The last id of a header counts, wherever it stands.
+  // If a header has several IDs, the last one wins, regardless of its position.
   for (const id of [7, 8]) {
     parser.parse(fromHex(`2200 a206 0b 0801 1203 616e6e 1809 08 0${id}`));
     assert.equal(parser.requestId, BigInt(id));
@@ -114,7 +114,7 @@ test("EntryParser finds every request field that the codec writes", () => {
   }
 });
 
-test("EntryParser refuses damaged entries and those with two requests", () => {
+test("EntryParser rejects corrupt entries and entries with two requests", () => {
   const parser = new EntryParser();
   const damaged = [
     "22",
@@ -129,7 +129,7 @@ test("EntryParser refuses damaged entries and those with two requests", () => {
   for (const hex of damaged) assert.throws(() => parser.parse(fromHex(hex)), DecodeError, hex);
 });
 
-test("parsePut() agrees with the codec on random messages, and on damaged ones", () => {
+test("parsePut() matches the codec on random and corrupted messages", () => {
   const random = new SeededRandom(SEED);
   const put = new PutFields();
   for (let i = 0; i < 3000; i++) {
@@ -163,7 +163,7 @@ test("parsePut() agrees with the codec on random messages, and on damaged ones",
   }
 });
 
-test("parsePut() takes the last of repeated fields and skips unknown ones", () => {
+test("parsePut() uses the last occurrence of a duplicate field and skips unknown fields", () => {
   const put = new PutFields();
   const bytes = fromHex("0a0161 1201 31 7a02abcd 0a0162 2001");
   parsePut(bytes, 0, bytes.length, put);
@@ -194,7 +194,7 @@ function v2(id: number, method: string, path: string, value: string, extra = "")
   );
 }
 
-test("EntryParser tells a v2 Request by each of its methods", () => {
+test("EntryParser recognizes a v2 Request for every method", () => {
   const parser = new EntryParser();
   for (const method of ["PUT", "POST", "DELETE", "QGET", "SYNC"]) {
     parser.parse(v2(7, method, "/x", ""));
@@ -204,7 +204,7 @@ test("EntryParser tells a v2 Request by each of its methods", () => {
   assert.ok(!parser.isV2);
 });
 
-test("decodeV2Request() knows attributes, version and reads", () => {
+test("decodeV2Request() decodes attribute updates, version updates and reads", () => {
   const attributes = '{"name":"m1","clientURLs":["http://a:1"]}';
   const path = "/0/members/8e9e05c52164694d/attributes";
   assert.deepEqual(decodeV2Request(v2(7, "PUT", path, attributes)), {
@@ -219,11 +219,11 @@ test("decodeV2Request() knows attributes, version and reads", () => {
     kind: "version",
     version: "3.4.0",
   });
-  // What a member of 3.4 writes for each request to its /health.
+  // An etcd 3.4 member writes this entry for each /health request.
   assert.deepEqual(decodeV2Request(v2(7, "QGET", "", "")).command, { kind: "nothing" });
 });
 
-test("decodeV2Request() leaves requests of the v2 API to the keyspace", () => {
+test("decodeV2Request() classifies v2 API requests as keyspace commands", () => {
   const cases = [
     v2(7, "PUT", "/1/foo", "bar"),
     v2(7, "POST", "/1/queue", "x"),

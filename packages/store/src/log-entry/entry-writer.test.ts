@@ -5,7 +5,7 @@ import { etcdserverpb } from "@kvorum/proto";
 import { wrapRequest } from "./entry-writer.ts";
 import { RequestField } from "./request-fields.ts";
 
-test("wrapRequest() gives the recorded bytes of `put foo bar` but for the id", () => {
+test("wrapRequest() produces the captured bytes of `put foo bar`, except for the ID", () => {
   const request = etcdserverpb.encodePutRequest({
     key: utf8ToBytes("foo"),
     value: utf8ToBytes("bar"),
@@ -19,7 +19,7 @@ test("wrapRequest() gives the recorded bytes of `put foo bar` but for the id", (
   assert.equal(etcdserverpb.decodeInternalRaftRequest(data).header?.ID, id);
 });
 
-test("wrapRequest() encodes every id and field so that the codec reads them back", () => {
+test("wrapRequest() output round-trips through the codec for any ID and field", () => {
   const seed = 11;
   const random = new SeededRandom(seed);
   for (let round = 0; round < 500; round++) {
@@ -35,7 +35,7 @@ test("wrapRequest() encodes every id and field so that the codec reads them back
   }
 });
 
-test("wrapRequest() writes the caller into the header, behind or before the request", () => {
+test("wrapRequest() writes the caller into the header, before or after the request", () => {
   const caller = { username: "röt", authRevision: 300 };
   for (const field of [RequestField.PUT, 1100]) {
     const data = wrapRequest(field, new Uint8Array([10, 1, 107]), { prefix: 0xffff }, 7, caller);
@@ -44,7 +44,7 @@ test("wrapRequest() writes the caller into the header, behind or before the requ
     assert.equal(put === null, field !== RequestField.PUT);
     assert.equal(authUserAdd === null, field === RequestField.PUT);
   }
-  // Short names take a shorter way; both give the codec's bytes.
+  // Short names take a fast path. Both paths must match the codec.
   const names = [
     "a",
     "ü",
@@ -67,7 +67,7 @@ test("wrapRequest() writes the caller into the header, behind or before the requ
       }
     }
   }
-  // Nobody is no caller.
+  // An anonymous caller is encoded the same as no caller.
   const nobody = { username: "", authRevision: 0 };
   assert.deepEqual(
     wrapRequest(RequestField.PUT, new Uint8Array(0), { prefix: 1 }, 7, nobody),

@@ -9,7 +9,7 @@ import {
   UrlError,
 } from "./cluster-urls.ts";
 
-test("parseMemberUrl() takes http and https with host and port, and unix sockets", () => {
+test("parseMemberUrl() accepts http and https URLs with a host and port, and Unix sockets", () => {
   for (const text of [
     "http://localhost:2380",
     "https://10.0.0.1:2380",
@@ -25,7 +25,7 @@ test("parseMemberUrl() takes http and https with host and port, and unix sockets
   assert.equal(parseMemberUrl(" HTTP://Host:1\t"), "http://Host:1");
 });
 
-test("parseMemberUrl() refuses others in etcd's words", () => {
+test("parseMemberUrl() rejects invalid URLs with etcd's error messages", () => {
   const schemes = "URL scheme must be http, https, unix, or unixs: ";
   const form = 'URL address does not have the form "host:port": ';
   for (const [text, message] of [
@@ -53,7 +53,7 @@ test("parseMemberUrl() refuses others in etcd's words", () => {
   }
 });
 
-test("parseMemberUrls() sorts, and refuses an empty list", () => {
+test("parseMemberUrls() sorts the URLs and rejects an empty list", () => {
   assert.deepEqual(parseMemberUrls(["http://b:1", "http://a:2", "http://a:1"]), [
     "http://a:1",
     "http://a:2",
@@ -77,7 +77,7 @@ test("parseInitialCluster() reads names with one or more URLs", () => {
   assert.throws(() => parseInitialCluster("a=b=http://x:1"), UrlError);
 });
 
-test("duplicateUrl() finds a URL that two members claim", () => {
+test("duplicateUrl() finds a URL shared by two members", () => {
   const find = (text: string) => duplicateUrl(parseInitialCluster(text));
   assert.equal(find("a=http://x:1,b=http://y:1"), undefined);
   assert.equal(find("a=http://x:1,b=http://y:1,b=http://x:1"), "http://x:1");

@@ -19,7 +19,7 @@ function encoded(member: Partial<Member>): string {
   return bytesToUtf8(encodeMember({ ...EMPTY, ...member }));
 }
 
-test("encodeMember() writes the fields of a Go member in its order", () => {
+test("encodeMember() writes the same fields in the same order as Go etcd", () => {
   assert.equal(
     encoded({
       id: 10276657743932975437n,
@@ -50,7 +50,7 @@ test("decodeMember() reads back what encodeMember() wrote", () => {
   assert.deepEqual(decodeMember(encodeMember(EMPTY)), EMPTY);
 });
 
-test("decodeMember() takes missing and null fields for empty and skips unknown ones", () => {
+test("decodeMember() treats missing and null fields as empty and skips unknown fields", () => {
   const decode = (text: string) => decodeMember(utf8ToBytes(text));
   assert.deepEqual(decode("{}"), EMPTY);
   assert.deepEqual(decode('{"peerURLs":null,"clientURLs":null,"name":null,"more":[1]}'), EMPTY);
@@ -70,7 +70,7 @@ test("decodeMember() takes missing and null fields for empty and skips unknown o
   }
 });
 
-test("the context of a promotion is that of a Go member", () => {
+test("a promotion's ConfChange context matches Go etcd's", () => {
   const context = { member: { ...EMPTY, id: 5n }, isPromote: true };
   const bytes = encodeConfChangeContext(context);
   assert.equal(bytesToUtf8(bytes), '{"id":5,"peerURLs":null,"isPromote":true}');
@@ -79,7 +79,7 @@ test("the context of a promotion is that of a Go member", () => {
   assert.equal(bytesToUtf8(encodeConfChangeContext(added)), '{"id":5,"peerURLs":["http://a:1"]}');
 });
 
-test("attributesText() leaves out what is empty", () => {
+test("attributesText() omits empty fields", () => {
   assert.equal(attributesText({ ...EMPTY, name: "n" }), '{"name":"n"}');
   assert.equal(attributesText(EMPTY), "{}");
   assert.equal(

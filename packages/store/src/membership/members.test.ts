@@ -39,7 +39,7 @@ function remove(id: bigint): raftpb.ConfChange {
   return { type: Type.ConfChangeRemoveNode, nodeId: id, context: null, id: 1n };
 }
 
-/** The verdict's code; carries the change out where there is none. */
+/** Validates `confChange` and applies it if it is valid. Returns the error code, or "ok". */
 function apply(members: Members, confChange: raftpb.ConfChange): string {
   const error = members.checkConfChange(confChange);
   if (error === null) members.applyConfChange(confChange);
@@ -55,7 +55,7 @@ function records(backend: MemoryBackend, bucket: BucketName): Record<string, str
   return found;
 }
 
-test("every row of the verdicts on a change (docs/spec/apply.md 4.1)", () => {
+test("checkConfChange() matches every row of the validation table (docs/spec/apply.md 4.1)", () => {
   const members = new Members({ backend: new MemoryBackend() });
   const verdicts: [raftpb.ConfChange, string][] = [
     [add(1n), "ok"],
@@ -105,14 +105,14 @@ function printable(_: string, value: unknown): unknown {
   return value instanceof Uint8Array ? bytesToUtf8(value) : value;
 }
 
-test("maxLearners sets how many learners there may be at once", () => {
+test("maxLearners limits the number of learners", () => {
   const members = new Members({ backend: new MemoryBackend(), maxLearners: 2 });
   assert.equal(apply(members, addLearner(1n)), "ok");
   assert.equal(apply(members, addLearner(2n)), "ok");
   assert.equal(apply(members, addLearner(3n)), "TooManyLearners");
 });
 
-test("an update takes the URLs alone, a promotion nothing but the id", () => {
+test("an update uses only the peer URLs, and a promotion only the ID", () => {
   const members = new Members({ backend: new MemoryBackend() });
   apply(members, addLearner(1n));
   members.setAttributes({ id: 1n, name: "one", clientUrls: ["http://c:1"] });
@@ -135,7 +135,7 @@ test("an update takes the URLs alone, a promotion nothing but the id", () => {
   assert.deepEqual(members.get(1n), { ...expected, isLearner: false });
 });
 
-test("a context of another id, or none where one is needed, is corruption", () => {
+test("a mismatched ID or a missing required context throws CorruptionError", () => {
   const members = new Members({ backend: new MemoryBackend() });
   for (const context of [add(2n).context, null, utf8ToBytes("{")]) {
     const confChange = { ...add(1n), context };
@@ -144,7 +144,7 @@ test("a context of another id, or none where one is needed, is corruption", () =
   assert.throws(() => members.checkConfChange({ ...add(1n), type: 9 }), CorruptionError);
 });
 
-test("buckets hold what a Go member writes", () => {
+test("bucket contents match what Go etcd writes", () => {
   const backend = new MemoryBackend();
   const members = new Members({ backend });
   apply(members, add(0x8e9e05c52164694dn));
@@ -169,7 +169,7 @@ test("buckets hold what a Go member writes", () => {
   assert.equal(records(backend, "cluster")["downgrade"], '{"target-version":"","enabled":false}');
 });
 
-test("everything comes back from the backend; reload() forgets the former one", () => {
+test("membership is restored from the backend, and reload() discards the previous state", () => {
   const backend = new MemoryBackend();
   const first = new Members({ backend });
   for (const confChange of [add(3n), add(1n), addLearner(2n), remove(3n)]) apply(first, confChange);
@@ -190,7 +190,7 @@ test("everything comes back from the backend; reload() forgets the former one", 
   assert.equal(second.downgradeTarget, null);
 });
 
-test("stored records that cannot be read are corruption", () => {
+test("unreadable records throw CorruptionError", () => {
   const broken: [BucketName, string, string][] = [
     ["members", "1", "{"],
     ["members", "1", '{"id":2}'],
@@ -205,7 +205,7 @@ test("stored records that cannot be read are corruption", () => {
   }
 });
 
-test("setAttributes() ignores removed members and refuses ones never seen", () => {
+test("setAttributes() ignores removed members and rejects unknown members", () => {
   const backend = new MemoryBackend();
   const members = new Members({ backend });
   apply(members, add(1n));
@@ -217,7 +217,7 @@ test("setAttributes() ignores removed members and refuses ones never seen", () =
   assert.throws(() => members.setAttributes({ id: 3n, ...attributes }), /unknown member 3/);
 });
 
-test("a change that was not checked and cannot be carried out is a broken invariant", () => {
+test("applying an unchecked, invalid change fails an assertion", () => {
   const members = new Members({ backend: new MemoryBackend() });
   apply(members, add(1n));
   apply(members, add(2n));
@@ -227,7 +227,7 @@ test("a change that was not checked and cannot be carried out is a broken invari
   }
 });
 
-test("replace() takes over a whole membership, stored records included", () => {
+test("replace() replaces the whole membership, including stored records", () => {
   const backend = new MemoryBackend();
   const members = new Members({ backend });
   for (const confChange of [add(1n), add(2n), remove(2n)]) apply(members, confChange);
@@ -243,7 +243,7 @@ test("replace() takes over a whole membership, stored records included", () => {
   assert.equal(new Members({ backend }).clusterVersion, null);
 });
 
-test("list is a new array after a change and the same one before", () => {
+test("list returns the same array until the membership changes", () => {
   const members = new Members({ backend: new MemoryBackend() });
   apply(members, add(1n));
   const list = members.list;

@@ -11,8 +11,13 @@ import {
 } from "./reconfiguration.ts";
 
 /**
- * Members 1, 2, ... from letters: S started and active, R started and connected just now, D started
- * and down, N never started but connected, X neither, L a learner. Member 1 is the local one.
+ * Builds a cluster view with one member per letter, numbered from 1. Member 1 is the local member.
+ * - S: started and active
+ * - R: started and only recently connected
+ * - D: started but down
+ * - N: never started but connected
+ * - X: neither started nor connected
+ * - L: learner
  */
 function view(letters: string): ReconfigurationView {
   const members: Member[] = [...letters].map((letter, i) => ({
@@ -31,7 +36,7 @@ function code(error: RequestError | null): string {
   return error === null ? "ok" : error.code;
 }
 
-test("checkAddMember() needs a started and an active quorum of the grown cluster", () => {
+test("checkAddMember() requires a started and active quorum of the enlarged cluster", () => {
   const rows: [letters: string, voter: string, learner: string][] = [
     ["S", "ok", "ok"],
     ["N", "NotEnoughStarted", "ok"],
@@ -53,7 +58,7 @@ test("checkAddMember() needs a started and an active quorum of the grown cluster
   }
 });
 
-test("checkLastVoter() must leave a voter, whatever state it is in", () => {
+test("checkLastVoter() requires one remaining voter, regardless of its state", () => {
   assert.equal(code(checkLastVoter(view("S").members, 1n)), "NotEnoughStarted");
   assert.equal(code(checkLastVoter(view("SL").members, 1n)), "NotEnoughStarted");
   assert.equal(code(checkLastVoter(view("SL").members, 2n)), "ok");
@@ -61,7 +66,7 @@ test("checkLastVoter() must leave a voter, whatever state it is in", () => {
   assert.equal(code(checkLastVoter(view("S").members, 9n)), "ok");
 });
 
-test("checkRemoveMember() must leave a started and an active quorum (71)", () => {
+test("checkRemoveMember() requires a started and active quorum to remain (71)", () => {
   const rows: [letters: string, id: bigint, verdict: string][] = [
     ["S", 1n, "NotEnoughStarted"],
     ["SS", 2n, "ok"],

@@ -57,7 +57,7 @@ test("encodeSnapshotTree() writes the tree of a 3.4 member", () => {
   assert.deepEqual(tree.Root.Children["1"].Children, {});
 });
 
-/** A tree with these children of the root, as a Go member dumps it. */
+/** Returns a snapshot tree in Go etcd's format, with `children` under the root. */
 function tree(children: object): Uint8Array {
   return utf8ToBytes(
     JSON.stringify({
@@ -70,7 +70,7 @@ function tree(children: object): Uint8Array {
   );
 }
 
-test("decodeSnapshotTree() tells whether there is data of the v2 API", () => {
+test("decodeSnapshotTree() reports whether the tree contains v2 API data", () => {
   const leaf = { Path: "x", Value: "v", Children: null };
   const folder = { Path: "x", Value: "", Children: {} };
   const hasV2Data = (children: object) => decodeSnapshotTree(tree(children)).hasV2Data;
@@ -82,7 +82,7 @@ test("decodeSnapshotTree() tells whether there is data of the v2 API", () => {
   assert.equal(hasV2Data({ "2": { ...folder, Children: { ...unusedAuth, users } } }), true);
 });
 
-test("decodeSnapshotTree() refuses what is no such tree", () => {
+test("decodeSnapshotTree() rejects malformed trees", () => {
   const member = (value: object | null) =>
     tree({ "0": { Children: { members: { Children: { "8e": value } } } } });
   for (const bytes of [

@@ -6,7 +6,7 @@ import { KeyIndex } from "./key-index.ts";
 import { COMPACTION_SLICE_BYTES, LIVE_KEY_SLICE_KEYS } from "./limits.ts";
 import { encodeRevisionKey, isTombstoneKey, mainOf, subOf } from "./revision-key.ts";
 
-/** Revisions in bucket `key`: `main.sub`, `t` for a tombstone. */
+/** Lists the revisions in the `key` bucket as `main.sub`, with a `t` suffix for tombstones. */
 function stored(h: StoreHarness): string[] {
   const result: string[] = [];
   h.backend.scan("key", { start: new Uint8Array(0), end: null }, (key) => {
@@ -66,7 +66,7 @@ test("compact() keeps a tombstone exactly at its revision until the next compact
   assert.equal(h.store.keysCount, 1);
 });
 
-test("compact() keeps the put of a txn that deletes and puts a key at that very revision", () => {
+test("compact() keeps the put if a txn deletes and puts a key at the compact revision", () => {
   const h = new StoreHarness();
   h.put("b", "1"); // 2
   const del = { requestDeleteRange: { key: bytes("b"), rangeEnd: bytes("\0") } };
@@ -78,7 +78,7 @@ test("compact() keeps the put of a txn that deletes and puts a key at that very 
   assert.deepEqual(h.list("b"), ["b=2@3"]);
 });
 
-test("compact() refuses compacted and future revisions", () => {
+test("compact() rejects compacted and future revisions", () => {
   const h = new StoreHarness();
   h.put("k", "1");
   h.put("k", "2");
@@ -97,7 +97,7 @@ test("compact() refuses compacted and future revisions", () => {
   assert.equal(h.store.compactRevision, 2);
 });
 
-test("compact() of a virgin store at 0 succeeds once, below 0 never", () => {
+test("compact() on a fresh store succeeds once at revision 0 and rejects negative revisions", () => {
   const h = new StoreHarness();
   assert.equal(h.apply({ compaction: { revision: -1 } }).error?.code, "Compacted");
   h.compact(0);
@@ -105,7 +105,7 @@ test("compact() of a virgin store at 0 succeeds once, below 0 never", () => {
   assert.equal(h.apply({ compaction: { revision: 0 } }).error?.code, "Compacted");
 });
 
-test("compact() moves the limit of reads at once, before anything is deleted", () => {
+test("compact() blocks older reads immediately, before anything is deleted", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 4; i++) h.put("k", `${i}`);
   const outcome = h.apply({ compaction: { revision: 4 } });
@@ -130,7 +130,7 @@ test("runCompactionSlice() visits at most 1000 revisions at a time", () => {
   assert.equal(h.store.runCompactionSlice(), false);
 });
 
-test("runCompactionSlice() ends earlier where records are large", () => {
+test("runCompactionSlice() uses shorter slices for large records", () => {
   const h = new StoreHarness();
   const value = "v".repeat(COMPACTION_SLICE_BYTES / 2);
   for (let i = 0; i < 5; i++) h.put("k", value);
@@ -141,7 +141,7 @@ test("runCompactionSlice() ends earlier where records are large", () => {
   assert.deepEqual(stored(h), ["6.0"]);
 });
 
-test("runCompactionSlice() lets writes and reads go on between slices", () => {
+test("runCompactionSlice() allows reads and writes between slices", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 1500; i++) h.put(`k${i % 700}`, `${i}`);
   h.compact(1400, { isFinished: false });
@@ -156,7 +156,7 @@ test("runCompactionSlice() lets writes and reads go on between slices", () => {
   assert.deepEqual(h.list("new"), [`new=key@${h.store.revision}`]);
 });
 
-test("compact() of a store that was filled since looks through the keys in slices", (t) => {
+test("compact() scans keys in slices if many were added after the compact revision", (t) => {
   const h = new StoreHarness();
   h.put("a", "1"); // 2
   h.compact(2);
@@ -173,7 +173,7 @@ test("compact() of a store that was filled since looks through the keys in slice
   assert.deepEqual(stored(h).slice(0, 2), ["3.0t", "4.0"]);
 });
 
-test("a compaction asked for while another one runs follows it", () => {
+test("a compaction requested during another compaction runs after it", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 1500; i++) h.put("k", `${i}`);
   h.compact(1100, { isFinished: false });
@@ -183,14 +183,14 @@ test("a compaction asked for while another one runs follows it", () => {
   while (h.store.runCompactionSlice());
   assert.equal(h.store.finishedCompactRevision, 1300);
   assert.equal(stored(h)[0], "1300.0");
-  // Only the first was alone; the others' hashes would not be those of other members.
+  // Only the first compaction ran on its own. The later hashes would not match other members'.
   assert.deepEqual(
     h.store.compactionHashes.map((hash) => hash.hashRevision),
     [1100],
   );
 });
 
-test("an unfinished compaction goes on after a restart", () => {
+test("an unfinished compaction resumes after a restart", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 1500; i++) h.put(`k${i % 3}`, `${i}`);
   h.delete("k0");
@@ -204,10 +204,10 @@ test("an unfinished compaction goes on after a restart", () => {
   while (h.store.runCompactionSlice());
   assert.deepEqual(stored(h), ["1499.0", "1500.0", "1501.0", "1502.0t"]);
   assert.equal(h.store.finishedCompactRevision, 1501);
-  assert.deepEqual(h.store.compactionHashes, [], "a resumed compaction leaves no hash");
+  assert.deepEqual(h.store.compactionHashes, [], "a resumed compaction records no hash");
 });
 
-test("a store whose revisions were bumped and marked compacted opens at the mark", () => {
+test("a store whose revision was bumped and marked compacted opens at the bumped revision", () => {
   const h = new StoreHarness();
   h.put("k", "v"); // 2
   h.backend.put("key", encodeRevisionKey(1002, 0), new Uint8Array(0));

@@ -12,7 +12,7 @@ interface Revision {
   readonly isTombstone: boolean;
 }
 
-test(`a key that is written all the time is found at every revision (seed ${SEED})`, () => {
+test(`a frequently written key is found at every revision (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const index = new KeyIndex(1);
   const key = new Uint8Array([1]);
@@ -45,7 +45,7 @@ test(`a key that is written all the time is found at every revision (seed ${SEED
   assert.equal(index.historyCount, revisions.length - 1);
 });
 
-test("looking for many old revisions does not pass all newer ones each time", () => {
+test("repeated lookups of old revisions do not traverse all newer revisions each time", () => {
   let follows = 0;
   class CountedSlab extends HistorySlab {
     override follow(node: number, revision: number, maxSteps: number): number {
@@ -64,7 +64,7 @@ test("looking for many old revisions does not pass all newer ones each time", ()
   assert.ok(follows < 4000, `${follows} times along the history`);
 });
 
-test("looking for a newer revision does not pass all older ones", () => {
+test("a lookup of a recent revision does not traverse all older revisions", () => {
   let follows = 0;
   class CountedSlab extends HistorySlab {
     override follow(node: number, revision: number, maxSteps: number): number {
@@ -84,7 +84,7 @@ test("looking for a newer revision does not pass all older ones", () => {
   }
 });
 
-test("HistorySlab frees a long history at once, and uses its nodes again", () => {
+test("HistorySlab frees a long history without walking all of it, and reuses its nodes", () => {
   const slab = new HistorySlab();
   const chain = (length: number): number => {
     let newest = 0;

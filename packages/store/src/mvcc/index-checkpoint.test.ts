@@ -7,7 +7,7 @@ import { loadIndexCheckpoint } from "./index-checkpoint.ts";
 
 const SEED = 11_4;
 
-/** Everything that a client could read of any revision that is left. */
+/** Returns everything a client can read, at a sample of the uncompacted revisions. */
 function contents(h: StoreHarness): string[] {
   const lines = [`revision ${h.store.revision} compacted ${h.store.compactRevision}`];
   const from = Math.max(1, h.store.compactRevision);
@@ -54,7 +54,7 @@ function used(h: StoreHarness): boolean {
   return loadIndexCheckpoint(h.backend, { crc32c, hashSeed: 0, compactRevision: -1 }) !== null;
 }
 
-test("an index checkpoint gives the same store as a scan of the records", () => {
+test("loading an index checkpoint yields the same store as scanning the records", () => {
   const random = new SeededRandom(SEED);
   const h = new StoreHarness();
   h.grant(-5n);
@@ -79,7 +79,7 @@ test("an index checkpoint gives the same store as a scan of the records", () => 
   }
 });
 
-test("an index checkpoint drops what a later compaction deleted, so that nothing lingers", () => {
+test("loading an index checkpoint drops revisions deleted by a later compaction", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 300; i++) h.put(`k${i}`, "v");
   h.delete("k", "l");
@@ -96,7 +96,7 @@ test("an index checkpoint drops what a later compaction deleted, so that nothing
   assert.deepEqual(h.list("\0", { rangeEnd: "\0" }), ["left=v@303"]);
 });
 
-test("an index checkpoint counts the keys of earlier revisions as before", () => {
+test("an index checkpoint preserves key counts at earlier revisions", () => {
   const h = new StoreHarness();
   h.put("last", "v"); // 2
   h.put("first", "v"); // 3
@@ -122,7 +122,7 @@ test("an index checkpoint counts the keys of earlier revisions as before", () =>
   assert.deepEqual(counts(), expected);
 });
 
-test("an index checkpoint is not used after a compaction behind it, which hides deletions", () => {
+test("an index checkpoint is ignored after a compaction past its revision, which hides deletions", () => {
   const h = new StoreHarness();
   h.put("deleted", "v"); // 2
   h.put("left", "v"); // 3
@@ -136,7 +136,7 @@ test("an index checkpoint is not used after a compaction behind it, which hides 
   assert.equal(h.store.keysCount, 1);
 });
 
-test("writeIndexCheckpoint() lets the store go on between its slices", () => {
+test("writeIndexCheckpoint() allows store operations between its slices", () => {
   const random = new SeededRandom(SEED);
   const h = new StoreHarness();
   h.grant(-5n);
@@ -199,7 +199,7 @@ test("a key with very many revisions is written in slices, with changes in betwe
   }
 });
 
-test("a key that a compaction removes while it is written is gone", () => {
+test("a key compacted away while its checkpoint is being written is not restored", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 5000; i++) h.put("often", "v");
   h.delete("often");
@@ -217,7 +217,7 @@ test("a key that a compaction removes while it is written is gone", () => {
   assert.deepEqual(contents(h), expected);
 });
 
-test("a checkpoint that was not finished leaves the former one in force", () => {
+test("an unfinished checkpoint leaves the previous checkpoint in effect", () => {
   const h = new StoreHarness();
   const long = "x".repeat(1000);
   for (let i = 0; i < 300; i++) h.put(`${i}${long}${i}`, "v");
@@ -233,13 +233,13 @@ test("a checkpoint that was not finished leaves the former one in force", () => 
   const first = h.store.writeIndexCheckpoint();
   first.next();
   finish(h.store.writeIndexCheckpoint());
-  assert.equal(first.next().done, true, "a later one ends it");
+  assert.equal(first.next().done, true, "a later checkpoint cancels it");
   assert.equal(h.store.checkpointRevision, h.store.revision);
   h.reopen();
   assert.equal(h.store.checkpointRevision, h.store.revision);
 });
 
-test("a damaged checkpoint is ignored, whichever byte is damaged", () => {
+test("a corrupt checkpoint is ignored, whichever byte is corrupt", () => {
   const random = new SeededRandom(SEED);
   const h = new StoreHarness();
   h.grant(-5n);
@@ -264,7 +264,7 @@ test("a damaged checkpoint is ignored, whichever byte is damaged", () => {
   assert.ok(used(h));
 });
 
-test("an empty store has a checkpoint of no pages", () => {
+test("an empty store has a checkpoint with no pages", () => {
   const h = new StoreHarness();
   finish(h.store.writeIndexCheckpoint());
   h.reopen();
@@ -272,7 +272,7 @@ test("an empty store has a checkpoint of no pages", () => {
   assert.equal(h.store.keysCount, 0);
 });
 
-test("no step of a checkpoint reads more than one page of another", () => {
+test("each checkpoint step reads at most one page of an earlier checkpoint", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 20_000; i++) h.put(`/registry/${i}`, "");
   let visited = 0;
@@ -283,7 +283,7 @@ test("no step of a checkpoint reads more than one page of another", () => {
       visited++;
       return visit(key, value);
     });
-  // The second one is not finished, so that the third finds its pages.
+  // The second checkpoint is abandoned, so that the third finds its leftover pages.
   for (const steps of [Number.POSITIVE_INFINITY, 5, Number.POSITIVE_INFINITY]) {
     const writing = h.store.writeIndexCheckpoint();
     for (let step = 0; step < steps; step++) {

@@ -14,7 +14,7 @@ interface ModelRevision {
   readonly isTombstone: boolean;
 }
 
-/** What a KeyIndex does, in its plainest form. */
+/** A naive reference model of KeyIndex. */
 class Model {
   readonly revisions = new Map<string, ModelRevision[]>();
 
@@ -54,7 +54,7 @@ function listKeys(index: KeyIndex, start: string, end: string | null, revision: 
   for (let id = cursor.next(); id >= 0; id = cursor.next()) {
     if (index.findAt(id, revision)) keys.push(index.key(id));
   }
-  assert.equal(index.count(range, revision), keys.length, "count differs from the walk");
+  assert.equal(index.count(range, revision), keys.length, "count() differs from the cursor scan");
   return keys;
 }
 
@@ -123,7 +123,7 @@ test("KeyIndex agrees with a plain model over puts, deletes, compactions and old
   }
 });
 
-test("KeyIndex keeps every byte of its keys when their memory moves", () => {
+test("KeyIndex preserves key bytes when keys are moved in memory", () => {
   const random = new SeededRandom(SEED);
   const index = new KeyIndex(1);
   const live = new Set<string>();
@@ -136,7 +136,7 @@ test("KeyIndex keeps every byte of its keys when their memory moves", () => {
       if (!index.isLive(id)) index.set(id, ++main, 0, main, 1, 0, 0);
       live.add(key);
     }
-    // Whole segments go dead and half dead.
+    // Delete most keys, leaving some segments fully dead and others partly dead.
     for (const key of [...live]) {
       if (!random.chance(4, 5)) continue;
       const bytes = latin1ToBytes(key);
@@ -180,7 +180,7 @@ test("KeyIndex.survives() and prune() keep a tombstone exactly at the compact re
   assert.equal(index.find(bytes, 0, 1), -1);
 });
 
-test("KeyIndex keeps the lease of a key, negative ones included", () => {
+test("KeyIndex stores a key's lease ID, including negative IDs", () => {
   const index = new KeyIndex(1);
   const bytes = latin1ToBytes("k");
   const id = index.findOrAdd(bytes, 0, 1);
@@ -192,7 +192,7 @@ test("KeyIndex keeps the lease of a key, negative ones included", () => {
   }
 });
 
-test("thousands of keys of many kilobytes find room", () => {
+test("KeyIndex holds thousands of multi-kilobyte keys", () => {
   const index = new KeyIndex(1);
   const key = new Uint8Array(17_000);
   for (let i = 0; i < 4500; i++) {
@@ -203,7 +203,7 @@ test("thousands of keys of many kilobytes find room", () => {
   assert.equal(index.keysCount, 4500);
 });
 
-test("keys that are soon gone leave no memory behind, whoever stays among them", () => {
+test("short-lived keys do not leak memory when interleaved with long-lived keys", () => {
   const index = new KeyIndex(1);
   const key = new Uint8Array(2000);
   const view = new DataView(key.buffer);
@@ -224,7 +224,7 @@ test("keys that are soon gone leave no memory behind, whoever stays among them",
   }
 });
 
-test("a key whose number was that of the very first key moves nothing of that one", () => {
+test("reusing the first key's number does not move stale references to the first key", () => {
   const index = new KeyIndex(1);
   let main = 1;
   const put = (key: string): void => {
@@ -246,7 +246,7 @@ test("a key whose number was that of the very first key moves nothing of that on
   for (const key of dropped) put(key);
   for (const key of dropped) drop(key);
   drop("z");
-  // It takes the number of "z", and most of the memory that is full now is free.
+  // This key reuses the number of "z". By now, most of the filled memory has been freed.
   const long = "c".repeat(16_000);
   put(long);
   assert.deepEqual(listKeys(index, "", null, main), [...kept, long].sort());

@@ -334,7 +334,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return node;
   }
 
-  // Order ------------------------------------------------------------------------------------
+  // Ordered access ---------------------------------------------------------------------------
 
   /** A cursor at the first key of the range, deleted keys included. Valid until a key is added. */
   cursor(range: KeyRange): KeyCursor {
@@ -397,7 +397,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return count;
   }
 
-  // Change -----------------------------------------------------------------------------------
+  // Mutation ---------------------------------------------------------------------------------
 
   /**
    * Makes (main, sub) the key's newest revision and moves the previous one to its history. Version
@@ -490,7 +490,7 @@ export class KeyIndex implements KeyMover, KeyFacts {
     return false;
   }
 
-  // For the parts of the index ---------------------------------------------------------------
+  // Used by the index's components -----------------------------------------------------------
 
   moved(id: number, address: number): void {
     this.#order.keyMoved(id, this.#word(id, LEAF), address);

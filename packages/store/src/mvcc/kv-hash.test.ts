@@ -6,7 +6,10 @@ import { failsWith, finish, StoreHarness } from "../testing/store-harness.ts";
 const SEED = 6_1;
 const LEASE = 0x694d_a1f8_43e8_a30bn;
 
-/** The third vector's store: foo=bar, foo=baz, k2=v2, delete k2, lk=lv with a lease. */
+/**
+ * Builds the store for the third test vector: foo=bar, foo=baz, k2=v2, delete k2, lk=lv with a
+ * lease.
+ */
 function vectorStore(): StoreHarness {
   const h = new StoreHarness();
   h.grant(LEASE);
@@ -18,7 +21,7 @@ function vectorStore(): StoreHarness {
   return h;
 }
 
-test("hashKv() gives the hashes of a live etcd", () => {
+test("hashKv() matches hashes captured from etcd", () => {
   const empty = new StoreHarness();
   assert.deepEqual(empty.hashKv(0), {
     hash: 1084519789,
@@ -38,7 +41,7 @@ test("hashKv() gives the hashes of a live etcd", () => {
   assert.deepEqual(three.hashKv(0), expected, "after a restart");
 });
 
-test("hashKv() refuses revisions below the compact one and above the current one", () => {
+test("hashKv() rejects compacted and future revisions", () => {
   const h = vectorStore();
   h.compact(4);
   assert.throws(() => h.hashKv(3), failsWith("Compacted"));
@@ -51,7 +54,7 @@ test("hashKv() at the compact revision returns the hash that the compaction stor
   const before = h.hashKv(4);
   assert.equal(before.compactRevision, -1);
   h.compact(4);
-  // The hash over what was visited is the one of the time before the compaction.
+  // The hash that the compaction computes equals the hash from before the compaction.
   assert.deepEqual(h.hashKv(4), before);
   h.compact(5);
   assert.deepEqual(
@@ -63,7 +66,7 @@ test("hashKv() at the compact revision returns the hash that the compaction stor
   );
 });
 
-test("a compaction at which the last keys are deleted leaves no hash that differs from before", () => {
+test("a compaction at the revision that deletes the last keys does not store a mismatched hash", () => {
   const h = new StoreHarness();
   h.put("a", "1");
   h.put("b", "2");
@@ -79,7 +82,7 @@ test("a compaction at which the last keys are deleted leaves no hash that differ
   );
 });
 
-test(`the hash that a compaction leaves is the one from before it (seed ${SEED})`, () => {
+test(`the hash stored by a compaction equals the hash from before it (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   let comparedCount = 0;
   for (let round = 0; round < 300; round++) {
@@ -116,7 +119,7 @@ test("hashKv() stores the hashes of the last ten compactions", () => {
   );
 });
 
-test("hashKv() does not tell whether a compaction's deletion has run", () => {
+test("hashKv() does not depend on whether a compaction's deletions have run", () => {
   const random = new SeededRandom(SEED);
   for (let round = 0; round < 20; round++) {
     const lazy = new StoreHarness();
@@ -134,14 +137,14 @@ test("hashKv() does not tell whether a compaction's deletion has run", () => {
       const revision = from + random.below(lazy.store.revision - from + 1);
       const context = `seed ${SEED}, round ${round}, step ${step}, revision ${revision}`;
       if (revision === 0) continue;
-      // Only the eager one has the hash of the compaction itself.
+      // Only the eager store has the hash computed by the compaction itself.
       if (eager.store.compactionHashes.some((hash) => hash.hashRevision === revision)) continue;
       assert.deepEqual(lazy.hashKv(revision), eager.hashKv(revision), context);
     }
   }
 });
 
-test("hashKv() agrees before and after the deletion when every key is gone", () => {
+test("hashKv() is the same before and after compaction deletions when all keys are deleted", () => {
   const h = new StoreHarness();
   h.put("k", "1"); // 2
   h.put("kept", "1"); // 3
@@ -154,7 +157,7 @@ test("hashKv() agrees before and after the deletion when every key is gone", () 
   assert.deepEqual(h.hashKv(5), pending);
 });
 
-test("hashKv() in slices hashes one state although the store goes on, and yields", () => {
+test("time-sliced hashKv() yields, and hashes a consistent state despite concurrent writes", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 5000; i++) h.put(`k${i % 2000}`, `${i}`);
   const expected = h.hashKv(0);
@@ -173,7 +176,7 @@ test("hashKv() in slices hashes one state although the store goes on, and yields
   assert.equal(yields, 9, "5000 records in slices of 500");
 });
 
-test("hashKv() starts over when a compaction comes between its slices", () => {
+test("hashKv() restarts if a compaction happens between its slices", () => {
   const h = new StoreHarness();
   for (let i = 0; i < 5000; i++) h.put(`k${i % 2000}`, `${i}`);
   const job = h.store.hashKv(0);
@@ -187,7 +190,7 @@ test("hashKv() starts over when a compaction comes between its slices", () => {
   assert.throws(() => finish(doomed), failsWith("Compacted"));
 });
 
-test("hashKv() looks for a living key in slices too, whatever is put meanwhile", () => {
+test("hashKv() also searches for a live key in slices, despite concurrent puts", () => {
   const h = new StoreHarness();
   h.put("z", "1"); // 2
   h.put("z", "2"); // 3
@@ -204,19 +207,23 @@ test("hashKv() looks for a living key in slices too, whatever is put meanwhile",
     }
     yields++;
     h.put(`j${yields}`, "");
-    // Another search of the index, which leaves its own place in it.
+    // Run a second index search, which must not disturb the position of the first.
     finish(h.store.hashKv(4));
   }
   assert.ok(yields >= 3, `${yields} pauses over 2000 keys that came later`);
 });
 
-test("hash() covers the schema's buckets and leaves out what is local", () => {
+test("hash() covers the schema's buckets and excludes member-local state", () => {
   const a = vectorStore();
   const b = vectorStore();
   assert.equal(finish(a.store.hash()), finish(b.store.hash()));
   b.backend.put("kvorum", new Uint8Array([1]), new Uint8Array([2]));
   b.apply({ deleteRange: { key: new Uint8Array([1]) } });
-  assert.equal(finish(a.store.hash()), finish(b.store.hash()), "applied index and our bucket");
+  assert.equal(
+    finish(a.store.hash()),
+    finish(b.store.hash()),
+    "the applied index and the kvorum bucket are excluded",
+  );
   b.put("k", "v");
   assert.notEqual(finish(a.store.hash()), finish(b.store.hash()));
 });

@@ -7,7 +7,7 @@ import { scanInSlices } from "./sliced-scan.ts";
 
 const EVERYTHING = { start: EMPTY_BYTES, end: null };
 
-/** How many pairs each slice visits. */
+/** Returns the number of key-value pairs that each slice visits. */
 function slicesOf(pairsCount: number, valueBytes: number): number[] {
   const backend = new MemoryBackend();
   const keys = Array.from({ length: pairsCount }, (_, i) => `${1e6 + i}`);
@@ -24,7 +24,7 @@ function slicesOf(pairsCount: number, valueBytes: number): number[] {
   return slices;
 }
 
-test("scanInSlices() bounds the records of a slice", () => {
+test("scanInSlices() limits the number of records per slice", () => {
   assert.deepEqual(slicesOf(2 * HASH_SLICE_RECORDS + 1, 1), [
     HASH_SLICE_RECORDS,
     HASH_SLICE_RECORDS,
@@ -34,7 +34,7 @@ test("scanInSlices() bounds the records of a slice", () => {
   assert.deepEqual(slicesOf(0, 1), [0]);
 });
 
-test("scanInSlices() bounds the bytes of a slice by less than one value too much", () => {
+test("scanInSlices() exceeds the byte limit of a slice by less than one value", () => {
   assert.deepEqual(slicesOf(5, HASH_SLICE_BYTES / 2), [2, 2, 1]);
   assert.deepEqual(slicesOf(2, 3 * HASH_SLICE_BYTES), [1, 1]);
 });

@@ -1,4 +1,4 @@
-/** A store whose requests come from users, for the tests of auth. */
+/** A store harness for auth tests that applies requests as a given user. */
 
 import { utf8ToBytes } from "@kvorum/base";
 import { type authpb, etcdserverpb, type Init } from "@kvorum/proto";
@@ -8,10 +8,10 @@ import { bytes, StoreHarness } from "./store-harness.ts";
 
 type RaftRequest = Init<etcdserverpb.InternalRaftRequest>;
 
-/** A hash that tests can read: what was hashed, and that it was. */
+/** A fake password hasher with readable output: `hash(<password>)`. */
 export const plainHasher = { hash: (password: string) => utf8ToBytes(`hash(${password})`) };
 
-/** Base64 of `hash(<password>)`, as members from 3.5 on propose it. */
+/** Returns `hash(<password>)` in base64, the encoding that etcd 3.5 and later propose. */
 export function hashed(password: string): string {
   return Buffer.from(`hash(${password})`).toString("base64");
 }
@@ -21,7 +21,9 @@ export class AuthHarness extends StoreHarness {
     super({ passwordHasher: plainHasher, ...options });
   }
 
-  /** As a user, with the current auth revision or another one; "" for nobody. */
+  /**
+   * Applies a request as `username` ("" for anonymous). `authRevision` defaults to the current one.
+   */
   applyAs(
     username: string,
     request: RaftRequest,
@@ -32,12 +34,12 @@ export class AuthHarness extends StoreHarness {
     return this.apply({ ...request, header: { ID, ...caller } });
   }
 
-  /** The error's code, or null. */
+  /** Calls `applyAs` and returns the error code, or null on success. */
   codeAs(username: string, request: RaftRequest, authRevision?: number): string | null {
     return this.applyAs(username, request, authRevision).error?.code ?? null;
   }
 
-  /** As root, and it must succeed. */
+  /** Applies a request as root and returns the response body. Throws if the request fails. */
   do(request: RaftRequest): Uint8Array {
     const outcome = this.applyAs("root", request);
     if (outcome.error !== null) throw outcome.error;
@@ -49,7 +51,7 @@ export class AuthHarness extends StoreHarness {
     for (const role of roles) this.do({ authUserGrantRole: { user: name, role } });
   }
 
-  /** Permissions as `[type, key, rangeEnd]`. */
+  /** Adds a role. Each permission is a `[type, key, rangeEnd]` tuple. */
   addRole(
     name: string,
     permissions: readonly (readonly [type: number, key: string, rangeEnd: string])[] = [],
@@ -64,13 +66,13 @@ export class AuthHarness extends StoreHarness {
     this.do({ authRoleGrantPermission: { name, perm } });
   }
 
-  /** Root with its role, and auth switched on. */
+  /** Adds the root user with the root role, and enables auth. */
   enable(): void {
     this.addUser("root", ["root"]);
     this.do({ authEnable: {} });
   }
 
-  /** Logs in; the token. */
+  /** Authenticates the user and returns the token. */
   login(name: string, prefix = "AAAAAAAAAAAAAAAA"): string {
     const body = this.do({ authenticate: { name, simpleToken: prefix } });
     return etcdserverpb.decodeAuthenticateResponse(body).token;

@@ -1,7 +1,7 @@
 /**
- * A small backend for the tests of this package: sorted arrays in memory, every call as the port
- * says, views handed out as views. It keeps no batch apart, so `commit` only counts; `reopen`
- * gives what a member finds after a clean stop.
+ * An in-memory `Backend` for this package's tests, built on sorted arrays. It follows the
+ * interface's contract, including returning views instead of copies. Writes are not batched, so
+ * `commit` only increments a counter, and `reopen` yields the state after a graceful shutdown.
  */
 
 import { bytesToLatin1, latin1ToBytes, utf8ToBytes } from "@kvorum/base";
@@ -10,7 +10,7 @@ import { encodeRevisionKey, encodeUint64 } from "../mvcc/revision-key.ts";
 
 class Bucket {
   readonly values = new Map<string, Uint8Array>();
-  /** Sorted keys; null while they are out of date. */
+  /** The sorted keys, or null if they must be sorted again. */
   sorted: string[] | null = [];
 
   put(key: string, value: Uint8Array): void {

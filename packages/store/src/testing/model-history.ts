@@ -1,6 +1,6 @@
 /**
- * For tests: a store of a few dozen lines that keeps every change in a list, publishes to a hub
- * and can be compacted, and a sink that keeps what it is given and can be full.
+ * Test doubles for the watch hub: a minimal compactable store that keeps every change in a list and
+ * publishes to a hub, and a sink that records deliveries and can simulate backpressure.
  */
 
 import { assert, latin1ToBytes } from "@kvorum/base";
@@ -22,13 +22,14 @@ export class ModelHistory implements HistoryReader {
   revision = 1;
   compactRevision = -1;
   scansCount = 0;
-  /** Everything that ever happened, compacted or not. */
+  /** All events, including compacted ones. */
   readonly events: ModelEvent[] = [];
   readonly #live = new Map<string, ModelEvent>();
 
   /**
-   * Applies the changes as one revision. Deletes of absent keys are left out. With `gathered`, that
-   * gets the first half before the revision exists, and the rest is returned.
+   * Applies `changes` as one revision, skipping deletes of missing keys. If `gathered` is given, it
+   * receives the first half of the events before the revision becomes visible, and only the second
+   * half is returned.
    */
   write(
     changes: readonly ModelChange[],
@@ -90,12 +91,12 @@ export class ModelHistory implements HistoryReader {
     range: { fromRevision: number; fromSub?: number; beforeRevision: number },
     visit: (event: HistoryEvent) => boolean,
   ): void {
-    assert(range.fromRevision >= this.compactRevision, "scan below the compaction");
+    assert(range.fromRevision >= this.compactRevision, "scan starts below the compact revision");
     this.scansCount++;
     for (const event of this.events) {
       if (event.revision < range.fromRevision || event.revision >= range.beforeRevision) continue;
       if (event.revision === range.fromRevision && event.sub < (range.fromSub ?? 0)) continue;
-      // One buffer for all visits, so that a view kept too long is seen.
+      // Overwrite the buffer after each visit, to catch callers that keep a view too long.
       const record = event.record.slice();
       const isContinued = visit({ ...event, record });
       record.fill(0xff);
@@ -113,20 +114,23 @@ export class ModelHistory implements HistoryReader {
   }
 }
 
-/** The events of a batch as a client decodes them. */
+/** Decodes the events of a batch as a client would. */
 export function decodeBatch(batch: WatchBatch): readonly mvccpb.Event[] {
   const { events } = etcdserverpb.decodeWatchResponse(batch.events);
-  assert(events.length === batch.eventsCount, "eventsCount differs from the events");
-  assert(events.at(-1)?.kv?.modRevision === batch.revision, "revision of the batch");
+  assert(events.length === batch.eventsCount, "eventsCount does not match the number of events");
+  assert(
+    events.at(-1)?.kv?.modRevision === batch.revision,
+    "batch revision does not match its last event",
+  );
   return events;
 }
 
-/** Keeps all batches by watcher. Full while `room` is 0. */
+/** A sink that records batches per watcher. It rejects deliveries while `room` is 0. */
 export class ModelSink implements WatchSink {
   room = Number.POSITIVE_INFINITY;
   readonly batches = new Map<Watcher, WatchBatch[]>();
   readonly compactions = new Map<Watcher, number>();
-  /** Runs inside each delivery that was taken. */
+  /** Called during each accepted delivery. */
   onDeliver: ((watcher: Watcher) => void) | null = null;
 
   deliver(watcher: Watcher, batch: WatchBatch): boolean {
@@ -152,7 +156,7 @@ export class ModelSink implements WatchSink {
     return this.batchesOf(watcher).flatMap(decodeBatch);
   }
 
-  /** `PUT key@mod=value` or `DELETE key@mod`, in order of arrival. */
+  /** Returns the watcher's events as `PUT key@mod=value` or `DELETE key@mod`, in arrival order. */
   textOf(watcher: Watcher): readonly string[] {
     return this.eventsOf(watcher).map(eventText);
   }

@@ -2,7 +2,7 @@ import { concatBytes } from "@kvorum/base";
 import type { PinnedRead, ReadRequest } from "../kv/pinned-read.ts";
 import type { Store } from "../store.ts";
 
-/** Runs a large read, yielding wherever the member may, and returns its response. */
+/** Runs a large read and returns its response, yielding at every point where a member may yield. */
 export function* readPinned(
   store: Store,
   request: ReadRequest,
@@ -16,7 +16,7 @@ export function* readPinned(
   }
 }
 
-/** Reads all records of a read whose keys are selected, and lays out its response. */
+/** Reads all records of a read whose keys have been selected, and assembles the response body. */
 export function* pinnedBody(read: PinnedRead): Generator<void, Uint8Array> {
   const records = new Map<object, Uint8Array>();
   for (const range of read.ranges) {

@@ -1,6 +1,6 @@
 /**
- * A store on a memory backend for tests: requests go in as real log entries, answers come out
- * decoded. Keys and values are texts.
+ * A test harness for a store on an in-memory backend. It applies requests as real log entries and
+ * decodes the responses. Keys and values are strings.
  */
 
 import { bytesToLatin1, crc32c, latin1ToBytes } from "@kvorum/base";
@@ -24,7 +24,7 @@ export interface RangeInit extends Omit<Init<etcdserverpb.RangeRequest>, "key" |
   readonly rangeEnd?: string;
 }
 
-/** A key-value pair as text: `key=value@mod`. */
+/** Formats a key-value pair as `key=value@mod`. */
 export function show(kv: mvccpb.KeyValue): string {
   return `${text(kv.key)}=${text(kv.value)}@${kv.modRevision}`;
 }
@@ -53,7 +53,7 @@ export class StoreHarness {
     });
   }
 
-  /** A fresh store on the same backend, as after a restart. */
+  /** Opens a new store on the same backend, simulating a restart. */
   reopen(): void {
     this.store = this.#open(this.backend);
     this.index = this.store.appliedIndex;
@@ -74,7 +74,7 @@ export class StoreHarness {
     return this.store.apply({ index: this.index, term: 2, type, data }, { nowMs: this.nowMs });
   }
 
-  /** Applies and expects success; the body of the answer. */
+  /** Applies a request and returns the response body. Throws if the request fails. */
   #body(request: RaftRequest): Uint8Array {
     const outcome = this.apply(request);
     if (outcome.error !== null) throw outcome.error;
@@ -121,7 +121,7 @@ export class StoreHarness {
     return etcdserverpb.decodeRangeResponse(this.store.range(request).body);
   }
 
-  /** The pairs of a range, as `show` prints them. */
+  /** Returns the key-value pairs of a range, formatted by `show`. */
   list(key: string, options: RangeInit = {}): string[] {
     return this.range(key, options).kvs.map(show);
   }
@@ -145,7 +145,7 @@ export function decodedTxn(request: Init<etcdserverpb.TxnRequest>): etcdserverpb
   return etcdserverpb.decodeTxnRequest(etcdserverpb.encodeTxnRequest(request));
 }
 
-/** A check for `assert.throws`: a RequestError of this code. */
+/** Returns an `assert.throws` validator that matches a RequestError with the given code. */
 export function failsWith(code: string): (error: unknown) => boolean {
   return (error) => (error as { code?: unknown }).code === code;
 }

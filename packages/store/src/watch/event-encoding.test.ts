@@ -18,7 +18,7 @@ function decodeOne(bytes: Uint8Array): mvccpb.Event {
   return events[0]!;
 }
 
-test("encodeEventField() writes what the generated codec writes for a put", () => {
+test("encodeEventField() matches the generated codec for a put", () => {
   const previousRecord = mvccpb.encodeKeyValue({ key: utf8ToBytes("foo"), modRevision: 299 });
   const bytes = encodeEventField({ revision: 300, isTombstone: false, record, previousRecord });
   const expected = etcdserverpb.encodeWatchResponse({
@@ -69,14 +69,14 @@ function fragments(count: number, thresholdBytes: number): readonly Uint8Array[]
   });
 }
 
-test("fragmentEvents() leaves whole what is below the threshold and what has one event", () => {
+test("fragmentEvents() does not split a response below the threshold or with a single event", () => {
   const sizeBytes = HEADER_BYTES + 3 * event.length;
   assert.equal(fragments(3, sizeBytes + 1), null);
   assert.equal(fragments(1, 1), null);
   assert.notEqual(fragments(3, sizeBytes), null);
 });
 
-test("fragmentEvents() packs greedily below the threshold, with room for the fragment flag", () => {
+test("fragmentEvents() packs greedily below the threshold, reserving space for the fragment flag", () => {
   const roomForTwo = HEADER_BYTES + 2 + 2 * event.length + 1;
   assert.deepEqual(
     fragments(5, roomForTwo)!.map((chunk) => chunk.length / event.length),
@@ -88,7 +88,7 @@ test("fragmentEvents() packs greedily below the threshold, with room for the fra
   );
 });
 
-test("fragmentEvents() gives an event that is too large a piece of its own and loses none", () => {
+test("fragmentEvents() puts each oversized event in its own fragment", () => {
   const chunks = fragments(4, 10)!;
   assert.equal(chunks.length, 4);
   assert.deepEqual(concatBytes(chunks), concatBytes([event, event, event, event]));

@@ -5,7 +5,7 @@ import { OPEN_END, RangeIndex } from "./range-index.ts";
 
 const SEED = 20260711;
 
-test(`collect() equals a scan over all ranges, through inserts and removes (seed ${SEED})`, () => {
+test(`collect() matches a linear scan after random inserts and removes (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const letters = ["", "a", "b", "\0", "\xff"];
   const word = () =>
@@ -40,12 +40,12 @@ test(`collect() equals a scan over all ranges, through inserts and removes (seed
   }
 });
 
-test("RangeIndex stays shallow when ranges come in ascending order", () => {
+test("RangeIndex stays shallow when ranges are inserted in ascending order", () => {
   const index = new RangeIndex<number>();
   const count = 20_000;
   const name = (i: number) => `p${String(i).padStart(6, "0")}/`;
   for (let i = 0; i < count; i++) index.insert(name(i), name(i + 1), i);
-  // A chain of this length would overflow the stack of the recursion and take seconds.
+  // An unbalanced tree of this size would overflow the stack and take seconds.
   const out: number[] = [];
   for (let i = 0; i < count; i += 7) index.collect(`${name(i)}x`, out);
   assert.equal(out.length, Math.ceil(count / 7));
@@ -53,7 +53,7 @@ test("RangeIndex stays shallow when ranges come in ascending order", () => {
   assert.equal(index.size, 0);
 });
 
-test("insert() refuses a range that is there; remove() one that is not", () => {
+test("insert() rejects a duplicate range, and remove() rejects a missing range", () => {
   const index = new RangeIndex<number>();
   index.insert("a", "b", 1);
   assert.throws(() => index.insert("a", "b", 2), /in the index already/);

@@ -45,7 +45,7 @@ class Fixture {
     return this.watch(prefix, { rangeEnd, ...options });
   }
 
-  /** Calls catchUp until it has nothing to read. Returns the last answer. */
+  /** Calls catchUp() until it has nothing left to read, and returns its last result. */
   catchUp(): string {
     for (let n = 0; n < 1000; n++) {
       const state = this.hub.catchUp();
@@ -59,12 +59,12 @@ class Fixture {
   }
 }
 
-test("revisions of one turn reach a watcher in one batch, which has a limit", () => {
+test("revisions from one event-loop iteration are delivered in one size-limited batch", () => {
   const f = new Fixture();
   const watcher = f.watchPrefix("a");
   f.hub.hold();
   for (let n = 1; n <= 3; n++) f.write([`a${n}`, "1"]);
-  assert.equal(f.hub.isSynced(watcher), false, "a progress mark would be too early");
+  assert.equal(f.hub.isSynced(watcher), false, "a progress notification would be premature");
   assert.equal(f.sink.batchesOf(watcher).length, 0);
   f.hub.release();
   assert.equal(f.hub.isSynced(watcher), true);
@@ -79,7 +79,7 @@ test("revisions of one turn reach a watcher in one batch, which has a limit", ()
   assert.equal(f.sink.batchesOf(watcher).length, 1 + 3);
 });
 
-test("publish() delivers to exact keys, ranges and open ranges, and to nobody else", () => {
+test("publish() delivers only to watchers whose key, range or open range matches", () => {
   const f = new Fixture();
   const exact = f.watch("b");
   const range = f.watch("a", { rangeEnd: utf8ToBytes("c") });
@@ -95,7 +95,7 @@ test("publish() delivers to exact keys, ranges and open ranges, and to nobody el
   assert.equal(f.history.scansCount, 0);
 });
 
-test("publish() gives all events of a revision in one batch, in order of sub revision", () => {
+test("publish() delivers all events of a revision in one batch, in sub-revision order", () => {
   const f = new Fixture();
   f.write(["a", "0"]);
   const all = f.watchPrefix("a");
@@ -117,7 +117,7 @@ test("publish() encodes once for all watchers of the same view", () => {
   assert.equal(f.sink.batchesOf(a)[0]!.events, f.sink.batchesOf(exact)[0]!.events);
 });
 
-test("prev_kv is there for updates and deletes, not for creations (checklist 52)", () => {
+test("prev_kv is set for updates and deletes, but not for creations (checklist 52)", () => {
   const f = new Fixture();
   const live = f.watch("k", { prevKv: true });
   const plain = f.watch("k");
@@ -133,7 +133,7 @@ test("prev_kv is there for updates and deletes, not for creations (checklist 52)
   f.assertSeen(past, expected);
 });
 
-test("prev_kv is left out where that revision is compacted", () => {
+test("prev_kv is omitted if the previous revision is compacted", () => {
   const f = new Fixture();
   for (const value of ["1", "2", "3", "4"]) f.write(["k", value]);
   f.history.compact(4);
@@ -158,7 +158,7 @@ test("filters drop puts or deletes, and empty responses are not sent (checklist 
   f.assertSeen(past, ["DELETE k@3"]);
 });
 
-test("2500 revisions of history come in batches of at most 1000 whole revisions (54)", () => {
+test("2500 revisions of history are delivered in batches of at most 1000 whole revisions (54)", () => {
   const f = new Fixture();
   for (let i = 0; i < 2500; i++) f.write(["k1", `${i}`], ["k2", `${i}`]);
   const watcher = f.watchPrefix("k", { startRevision: 2 });
@@ -181,7 +181,7 @@ test("2500 revisions of history come in batches of at most 1000 whole revisions 
   assert.equal(f.hub.isSynced(watcher), true);
 });
 
-test("a watcher of the past does not miss what is written while it catches up", () => {
+test("a watcher that is catching up does not miss concurrent writes", () => {
   const f = new Fixture();
   for (let i = 0; i < 1500; i++) f.write(["k", `${i}`]);
   const watcher = f.watch("k", { startRevision: 2 });
@@ -195,7 +195,7 @@ test("a watcher of the past does not miss what is written while it catches up", 
   assert.deepEqual(events.slice(-2), ["PUT k@1502=during", "PUT k@1503=after"]);
 });
 
-test("a start revision in the future delivers nothing older and no progress (59)", () => {
+test("a watcher with a future start revision gets no older events or progress notifications (59)", () => {
   const f = new Fixture();
   const next = f.watch("k", { startRevision: 2 });
   const later = f.watch("k", { startRevision: 4 });
@@ -212,7 +212,7 @@ test("a start revision in the future delivers nothing older and no progress (59)
   f.assertSeen(later, ["PUT k@4=c", "PUT k@5=d"]);
 });
 
-test("a start revision at the store's own is the past, of 0 is not", () => {
+test("starting at the current revision requires catch-up, but starting at 0 does not", () => {
   const f = new Fixture();
   f.write(["k", "a"]);
   const here = f.watch("k", { startRevision: 2 });
@@ -224,7 +224,7 @@ test("a start revision at the store's own is the past, of 0 is not", () => {
   f.assertSeen(now, []);
 });
 
-test("a start revision below the compaction is reported by catchUp, not by watch (48)", () => {
+test("a compacted start revision is reported by catchUp(), not by watch() (48)", () => {
   const f = new Fixture();
   for (const value of ["1", "2", "3"]) f.write(["k", value]);
   f.history.compact(3);
@@ -240,7 +240,7 @@ test("a start revision below the compaction is reported by catchUp, not by watch
   assert.equal(f.hub.counters.watchersCount, 1);
 });
 
-test("a watch from the compaction sees a delete that happened exactly there (44)", () => {
+test("a watch from the compact revision sees a delete at that revision (44)", () => {
   const f = new Fixture();
   f.write(["k", "1"]);
   f.write(["k", null]);
@@ -250,7 +250,7 @@ test("a watch from the compaction sees a delete that happened exactly there (44)
   f.assertSeen(watcher, ["DELETE k@3"]);
 });
 
-test("cancel() ends a watch in every state", () => {
+test("cancel() works in every watcher state", () => {
   const f = new Fixture();
   f.write(["k", "1"]);
   const synced = f.watch("k");
@@ -275,7 +275,7 @@ test("cancel() ends a watch in every state", () => {
   });
 });
 
-test("a full sink gets everything later, once, without a gap", () => {
+test("a full sink later receives every event exactly once", () => {
   const f = new Fixture();
   const watcher = f.watch("k", { prevKv: true });
   f.write(["k", "1"]);
@@ -289,7 +289,7 @@ test("a full sink gets everything later, once, without a gap", () => {
   assert.equal(f.history.scansCount, 0);
   f.sink.room = 1;
   assert.equal(f.catchUp(), "blocked");
-  // The batch that was refused is stamped with how far the watcher has been served.
+  // The rejected batch's header has the revision up to which the watcher has been served.
   assert.equal(f.sink.batchesOf(watcher).at(-1)!.headerRevision, 3);
   f.sink.room = 100;
   assert.equal(f.catchUp(), "idle");
@@ -299,7 +299,7 @@ test("a full sink gets everything later, once, without a gap", () => {
   assert.equal(f.hub.counters.eventsTotal, 4);
 });
 
-test("a batch of catching up that was refused says how far the watcher was served", () => {
+test("a rejected catch-up batch reports the revision up to which the watcher was served", () => {
   const f = new Fixture();
   for (let i = 0; i < 1200; i++) f.write(["k", `${i}`]);
   const watcher = f.watch("k", { startRevision: 2 });
@@ -317,7 +317,7 @@ test("a batch of catching up that was refused says how far the watcher was serve
   );
 });
 
-test("refused batches beyond the limit are dropped and read again", () => {
+test("rejected batches over the memory limit are dropped and re-read", () => {
   const f = new Fixture();
   const value = "v".repeat(6_000_000);
   const count = 4;
@@ -332,7 +332,7 @@ test("refused batches beyond the limit are dropped and read again", () => {
   for (const watcher of watchers) assert.equal(f.sink.eventsOf(watcher).length, 1);
 });
 
-test("a blocked watcher that a compaction overtakes gets what was kept, then the end", () => {
+test("a blocked watcher overtaken by a compaction gets its buffered batch and is then canceled", () => {
   const f = new Fixture();
   const watcher = f.watch("k");
   f.sink.room = 0;
@@ -344,7 +344,7 @@ test("a blocked watcher that a compaction overtakes gets what was kept, then the
   assert.equal(f.sink.compactions.get(watcher), 4);
 });
 
-test("catchUp() serves everybody, far behind or near, in bounded passes", () => {
+test("catchUp() serves all watchers in bounded passes, however far behind they are", () => {
   const f = new Fixture();
   for (let i = 0; i < 3000; i++) f.write([`k${i % 10}`, `${i}`]);
   const count = CATCH_UP_WATCHERS * 3;
@@ -360,7 +360,7 @@ test("catchUp() serves everybody, far behind or near, in bounded passes", () => 
   }
 });
 
-test("catchUp() makes progress through history that interests nobody", () => {
+test("catchUp() makes progress through history that matches no watcher", () => {
   const f = new Fixture();
   for (let i = 0; i < 10_000; i++) f.write(["noise", `${i}`]);
   f.write(["k", "1"]);
@@ -370,13 +370,13 @@ test("catchUp() makes progress through history that interests nobody", () => {
   f.assertSeen(watcher, ["PUT k@10002=1"]);
 });
 
-test("resynchronise() after a snapshot: nothing again, nothing lost, nothing early", () => {
+test("resynchronise() after a snapshot delivers no duplicate, missing or early events", () => {
   const f = new Fixture();
   const synced = f.watch("k");
   const future = f.watch("k", { startRevision: 6 });
   const distant = f.watch("k", { startRevision: 9 });
   f.write(["k", "seen"]);
-  // What the member missed arrives with the snapshot, not through publish.
+  // The missed revisions arrive in a snapshot instead of through publish().
   for (const value of ["3", "4", "5", "6", "7"]) f.history.write([{ key: "k", value }]);
   f.hub.resynchronise();
   assert.equal(f.hub.isSynced(synced), false);
@@ -391,7 +391,7 @@ test("resynchronise() after a snapshot: nothing again, nothing lost, nothing ear
   f.assertSeen(distant, ["PUT k@9=9"]);
 });
 
-test("resynchronise() onto a history that is compacted further ends the watch", () => {
+test("resynchronise() cancels a watch whose next revision is compacted in the new history", () => {
   const f = new Fixture();
   const watcher = f.watch("k");
   f.write(["k", "2"]);
@@ -403,7 +403,7 @@ test("resynchronise() onto a history that is compacted further ends the watch", 
   assert.equal(f.sink.compactions.get(watcher), 5);
 });
 
-test("a sink may cancel and create watches while it is called", () => {
+test("a sink can cancel and create watches during a delivery", () => {
   const f = new Fixture();
   const first = f.watch("k");
   const second = f.watch("k");
@@ -422,7 +422,7 @@ test("a sink may cancel and create watches while it is called", () => {
   assert.equal(f.hub.counters.watchersCount, 1);
 });
 
-test("watchRefusal() names what cannot be watched (checklist 47, 49)", () => {
+test("watchRefusal() returns the reason for an invalid watch request (checklist 47, 49)", () => {
   const refusal = (key: string, rangeEnd: string, startRevision = 0) =>
     watchRefusal({ key: utf8ToBytes(key), rangeEnd: utf8ToBytes(rangeEnd), startRevision });
   assert.equal(refusal("b", "a"), "mvcc: watcher range is empty");
@@ -436,7 +436,7 @@ test("watchRefusal() names what cannot be watched (checklist 47, 49)", () => {
   assert.equal(refusal("a", "", -1), compacted);
 });
 
-test("publish() refuses a revision that does not follow, and calls from inside a sink", () => {
+test("publish() rejects out-of-order revisions and reentrant calls from a sink", () => {
   const f = new Fixture();
   f.watch("k");
   const events = f.history.write([{ key: "k", value: "1" }])!;

@@ -651,7 +651,7 @@ export class WatchHub implements RevisionSink {
     watcher.sink.compacted(watcher, compactRevision);
   }
 
-  // Places of watchers -----------------------------------------------------------------------
+  // Watcher placement ------------------------------------------------------------------------
 
   /**
    * Adds a detached watcher to the behind queue, its view or the future heap, depending on its next

@@ -1,7 +1,7 @@
 /**
- * Random writes, watches of past and future, filters, full sinks, cancels, compactions and
- * snapshots: whatever happens, each watcher sees exactly the model's events, once, in order, whole
- * revisions, and a progress mark never promises what was not delivered.
+ * Property test with random writes, past and future watches, filters, full sinks, cancellations,
+ * compactions and snapshots. Each watcher must see exactly the model's events: once, in order and
+ * in whole revisions. A progress notification must never cover an undelivered event.
  */
 
 import assert from "node:assert/strict";
@@ -65,7 +65,7 @@ class World {
     const { random, hub, history } = this;
     const choice = random.below(100);
     if (choice < 8) {
-      // A revision that takes long to write, while everything else goes on.
+      // Simulate a slow write, with other operations interleaved.
       const events = history.write(this.#changes(), (first) => {
         hub.gather(first);
         for (let n = random.below(4); n > 0; n--) {
@@ -75,7 +75,8 @@ class World {
       if (events !== null) hub.publishGathered(events);
     } else if (choice < 40) this.#publish();
     else if (choice < 50) {
-      // Several revisions in one turn, among them one that takes long and may outlast the turn.
+      // Publish several revisions in one event-loop iteration. One may be a slow write that
+      // continues into the next iteration.
       hub.hold();
       for (let n = random.below(6); n > 0; n--) {
         random.pick([
@@ -106,7 +107,7 @@ class World {
       const revision = history.revision - random.below(20);
       if (revision > history.compactRevision && revision > 0) history.compact(revision);
     } else {
-      // A snapshot that brings revisions which were never published.
+      // Simulate a snapshot that contains revisions that were never published.
       for (let n = random.below(30); n > 0; n--) history.write(this.#changes());
       hub.resynchronise();
     }
@@ -175,25 +176,34 @@ class World {
     );
   }
 
-  /** A synced watcher has everything up to the hub's revision, and has reached its start. */
+  /**
+   * Checks that a synced watcher has reached its start revision and received all events up to the
+   * hub's revision.
+   */
   checkProgress(watch: Watch): void {
     if (!this.hub.isSynced(watch.watcher)) return;
     assert.equal(watch.isCanceled, false);
     assert.equal(
       watch.sink.eventsOf(watch.watcher).length,
       this.expected(watch).length,
-      "progress promises an event that was not delivered",
+      "progress covers an undelivered event",
     );
     assert.ok(watch.firstRevision <= this.hub.revision + 1);
   }
 
-  /** What was seen is the model's, from the start, without a gap, in whole revisions. */
+  /**
+   * Checks that the watcher received the model's events from the start, without gaps and in whole
+   * revisions.
+   */
   check(watch: Watch): void {
     const expected = this.expected(watch);
     const batches = watch.sink.batchesOf(watch.watcher);
     let at = 0;
     for (const batch of batches) {
-      assert.ok(batch.headerRevision >= batch.revision, "header behind the events");
+      assert.ok(
+        batch.headerRevision >= batch.revision,
+        "header revision is lower than the events' revision",
+      );
       for (const event of decodeBatch(batch)) {
         const model = expected[at++];
         assert.ok(model !== undefined, `unexpected ${eventText(event)}`);
@@ -205,11 +215,14 @@ class World {
       assert.notEqual(expected[at]?.revision, batch.revision, "split revision");
     }
     if (watch.isCanceled) {
-      assert.equal(at, watch.eventsAtCancel, "events after the cancel");
+      assert.equal(at, watch.eventsAtCancel, "events were delivered after cancellation");
     } else if (watch.sink.compactions.has(watch.watcher)) {
       const compactRevision = watch.sink.compactions.get(watch.watcher)!;
       const last = batches.at(-1)?.revision ?? 0;
-      assert.ok(last < compactRevision, "compacted though nothing was missing");
+      assert.ok(
+        last < compactRevision,
+        "watcher was reported as compacted although it missed nothing",
+      );
     } else assert.equal(at, expected.length, "events are missing");
   }
 
@@ -219,7 +232,7 @@ class World {
       sink.onDeliver = null;
     }
     for (let n = 0; this.hub.catchUp() !== "idle"; n++) {
-      assert.ok(n < 10_000, "catchUp does not come to an end");
+      assert.ok(n < 10_000, "catchUp() does not terminate");
     }
     for (const watch of this.watches) this.check(watch);
     for (const watch of this.watches) this.hub.cancel(watch.watcher);
@@ -255,7 +268,7 @@ function assertEvent(
   }
 }
 
-test(`watchers see the model's events whatever happens (seeds 1 to ${SEEDS})`, () => {
+test(`watchers see the model's events under random operations (seeds 1 to ${SEEDS})`, () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const environment = new World(seed);
     try {

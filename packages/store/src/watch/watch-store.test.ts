@@ -1,6 +1,6 @@
 /**
- * The hub on the real store: what a watcher reads back from the history is what another was handed
- * live, through transactions, leases, compactions, restarts and snapshots of another member.
+ * Tests the hub on the real store. Events replayed from the history must match the events delivered
+ * live, across transactions, leases, compactions, restarts and snapshots from another member.
  */
 
 import assert from "node:assert/strict";
@@ -45,7 +45,7 @@ function watch(
 
 function catchUp(harness: StoreHarness): void {
   for (let n = 0; harness.store.watchHub.catchUp() !== "idle"; n++) {
-    assert.ok(n < 10_000, "catchUp does not come to an end");
+    assert.ok(n < 10_000, "catchUp() does not terminate");
   }
 }
 
@@ -60,7 +60,7 @@ function copied(backend: MemoryBackend): MemoryBackend {
   return copy;
 }
 
-test("a transaction is one batch in order of its operations (checklist 37)", () => {
+test("a transaction is delivered as one batch, in operation order (checklist 37)", () => {
   const harness = new StoreHarness();
   const sink = new ModelSink();
   harness.put("b", "0");
@@ -90,7 +90,7 @@ test("revoking a lease deletes its keys in one revision, in key order (67)", () 
   assert.equal(harness.store.revision, 6);
 });
 
-test("leases and their keys come back after a restart", () => {
+test("leases and their keys are restored after a restart", () => {
   const harness = new StoreHarness();
   harness.grant(7n, 100);
   harness.grant(8n, 1);
@@ -113,13 +113,13 @@ class Cluster {
   readonly random: SeededRandom;
   readonly leader = new StoreHarness();
   readonly follower = new StoreHarness();
-  /** Sees everything, live, on the leader. */
+  /** Receives every event live on the leader. */
   readonly reference = new ModelSink();
   readonly referenceWatcher: Watcher;
   readonly sink = new ModelSink();
   readonly watches: { watcher: Watcher; key: string; end: string; from: number; noPut: boolean }[] =
     [];
-  /** By index in the log. */
+  /** The applied requests, by log index. */
   readonly #requests: Init<etcdserverpb.InternalRaftRequest>[] = [];
 
   constructor(seed: number) {
@@ -243,7 +243,7 @@ class Cluster {
   }
 }
 
-test(`watchers of a follower see what the leader's saw (seeds ${SEED} to ${SEED + 19})`, () => {
+test(`watchers on a follower see the same events as on the leader (seeds ${SEED} to ${SEED + 19})`, () => {
   for (let seed = SEED; seed < SEED + 20; seed++) {
     const cluster = new Cluster(seed);
     try {

@@ -14,12 +14,12 @@ function watcher(nextRevision: number): Watcher {
   return new Watcher({ id: 0n, sink, view, nextRevision });
 }
 
-test(`WatcherQueue keeps turns, whoever is taken or goes from the middle (seed ${SEED})`, () => {
+test(`WatcherQueue keeps FIFO order when watchers are removed from the middle (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const queue = new WatcherQueue();
   let model: Watcher[] = [];
   for (let step = 0; step < 20_000; step++) {
-    // Phases of growth and decay, so that the queue is long, empty and swept.
+    // Alternate between growing and shrinking, so that the queue gets long, empty and swept.
     const isGrowing = Math.floor(step / 3000) % 2 === 0;
     const choice = random.below(10);
     if (choice < (isGrowing ? 7 : 2)) {
@@ -58,7 +58,7 @@ test(`WatcherQueue keeps turns, whoever is taken or goes from the middle (seed $
   assert.equal(queue.take(), undefined);
 });
 
-test("WatcherQueue lets go of watchers that are gone when they outnumber the others", () => {
+test("WatcherQueue drops canceled watchers once they outnumber the live ones", () => {
   const queue = new WatcherQueue();
   const all = Array.from({ length: 1000 }, (_, i) => watcher(i));
   for (const one of all) queue.push(one);
@@ -73,7 +73,7 @@ test("WatcherQueue lets go of watchers that are gone when they outnumber the oth
   assert.deepEqual(out, all.slice(991));
 });
 
-test("takeWithin() looks at no more than it may", () => {
+test("takeWithin() examines at most maxExamined watchers", () => {
   const queue = new WatcherQueue();
   const all = Array.from({ length: 10 }, (_, i) => watcher(i));
   for (const one of all) queue.push(one);
@@ -84,7 +84,7 @@ test("takeWithin() looks at no more than it may", () => {
   assert.equal(queue.takeLowest(4), all[1]);
 });
 
-test(`WatcherHeap gives the lowest revision first, and anyone by name (seed ${SEED})`, () => {
+test(`WatcherHeap pops the lowest revision first and can remove any watcher (seed ${SEED})`, () => {
   const random = new SeededRandom(SEED);
   const heap = new WatcherHeap();
   const model = new Set<Watcher>();

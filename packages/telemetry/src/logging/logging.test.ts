@@ -66,7 +66,7 @@ test("info() writes zap's keys in zap's order", () => {
   );
 });
 
-test("named() adds the logger key and error() a stacktrace at the end", () => {
+test("named() adds the logger key, and error() appends a stacktrace", () => {
   const { log, sink } = collect("info");
   log
     .named("raft")
@@ -98,7 +98,7 @@ test("the console format is tab-separated with spaced JSON fields", () => {
   );
 });
 
-test("levels filter, and a change reaches loggers made before it", () => {
+test("the level filters messages, and a level change applies to existing child loggers", () => {
   const { log, sink } = collect("warn");
   const child = log.with({ a: 1 });
   child.info("hidden");
@@ -115,7 +115,7 @@ test("levels filter, and a change reaches loggers made before it", () => {
   assert.match(sink.lines[1]!, /"level":"fatal"/);
 });
 
-test("parseLogLevel() knows etcd's words in any case", () => {
+test("parseLogLevel() accepts etcd's level names case-insensitively", () => {
   for (const word of ["debug", "info", "warn", "error", "panic", "fatal"]) {
     assert.equal(parseLogLevel(word), word);
   }
@@ -126,7 +126,7 @@ test("parseLogLevel() knows etcd's words in any case", () => {
   for (const word of ["bogus", "warning"]) assert.equal(parseLogLevel(word), null);
 });
 
-test("identical lines beyond 100 a second are thinned to one in a hundred", () => {
+test("identical lines beyond 100 per second are sampled at 1 in 100", () => {
   let wallMs = 5_000;
   const sink = new CollectingSink();
   const log = Logger.create({
@@ -150,7 +150,7 @@ test("formatTime() prints offsets without a colon", () => {
   assert.equal(formatTime(WALL_MS, -210), "2026-11-20T05:53:23.087000-0330");
 });
 
-test("encodeFields() bounds depth, width, bytes and strings, and prints odd values", () => {
+test("encodeFields() truncates deep, wide and long values, and encodes non-JSON values", () => {
   let deep: { [name: string]: unknown } = {};
   for (let i = 0; i < 100; i++) deep = { deep };
   const text = encodeFields(
@@ -173,7 +173,7 @@ test("encodeFields() bounds depth, width, bytes and strings, and prints odd valu
   assert.match(text, /"id":18446744073709551615,"not":"NaN","none":null$/);
 });
 
-test("DescriptorSink holds lines back while the output is busy and keeps their order", () => {
+test("DescriptorSink buffers lines in order while the output is busy", () => {
   let busy = true;
   let written = "";
   const pending: (() => void)[] = [];
@@ -207,7 +207,7 @@ test("DescriptorSink holds lines back while the output is busy and keeps their o
   assert.ok(sink.droppedLines > 1900 && sink.droppedLines < 3000);
 });
 
-test("DescriptorSink counts lines that a broken output refuses and goes on", () => {
+test("DescriptorSink counts lines dropped by a broken output and does not throw", () => {
   const sink = new DescriptorSink({
     descriptor: 9,
     owned: false,
@@ -222,7 +222,7 @@ test("DescriptorSink counts lines that a broken output refuses and goes on", () 
   assert.equal(sink.droppedLines, 2);
 });
 
-test("openLogOutputs() appends to files, honours /dev/null and refuses what it cannot open", () => {
+test("openLogOutputs() appends to files, supports /dev/null and throws if it cannot open an output", () => {
   const { directory, remove } = temporaryDirectory();
   try {
     const file = path.join(directory, "a.log");
@@ -257,7 +257,7 @@ test("openLogOutputs() appends to files, honours /dev/null and refuses what it c
   }
 });
 
-test("RotatingFile renames at its size, keeps the newest backups and compresses them", async () => {
+test("RotatingFile rotates at its size limit, keeps the newest backups and compresses them", async () => {
   const { directory, remove } = temporaryDirectory();
   try {
     let wallMs = WALL_MS;
@@ -288,7 +288,7 @@ test("RotatingFile renames at its size, keeps the newest backups and compresses 
   }
 });
 
-test("log files have the mode that is asked for, whatever the mask, and come back when removed", async () => {
+test("log files get the requested mode regardless of umask, and are recreated if deleted", async () => {
   const { directory, remove } = temporaryDirectory();
   const mask = process.umask(0o077);
   try {
@@ -349,7 +349,7 @@ test("a failed compression keeps the backup and closes its files", async (t) => 
   );
 });
 
-test("goErrorText() speaks as Go does", () => {
+test("goErrorText() formats errors like Go", () => {
   assert.throws(
     () => readFileSync("nosuch.yml"),
     (error: unknown) => goErrorText(error) === "open nosuch.yml: no such file or directory",

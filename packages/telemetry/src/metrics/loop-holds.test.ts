@@ -3,7 +3,7 @@ import { test } from "node:test";
 import { Gauge, Histogram, Labelled } from "./instruments.ts";
 import { LoopHolds } from "./loop-holds.ts";
 
-test("note() counts holds of 10 ms and more by cause, and keeps the longest", () => {
+test("note() records event-loop stalls of 10 ms or more by cause, and tracks the longest", () => {
   const durations = new Labelled(["cause"], () => new Histogram([0.1]));
   const longest = new Labelled(["cause"], () => new Gauge());
   const holds = new LoopHolds(durations, longest);

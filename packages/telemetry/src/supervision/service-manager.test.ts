@@ -26,7 +26,7 @@ function freshPath(t: TestContext): string {
   return join(directory, "socket");
 }
 
-test("sendDatagram() sends from this process, to files and to abstract names", {
+test("sendDatagram() sends from this process to path and abstract sockets", {
   skip,
 }, async (t) => {
   for (const path of [freshPath(t), `@kvorum-test-${process.pid}`]) {
@@ -36,7 +36,9 @@ test("sendDatagram() sends from this process, to files and to abstract names", {
   }
 });
 
-test("sendDatagram() says in Go's words why it cannot", { skip: isLinux ? false : "" }, () => {
+test("sendDatagram() reports failures with Go's error messages", {
+  skip: isLinux ? false : "",
+}, () => {
   assert.equal(
     sendDatagram("/no/socket", "x"),
     "dial unixgram /no/socket: connect: no such file or directory",
@@ -61,7 +63,7 @@ test("JournalSink sends level, package and line", { skip }, async (t) => {
   assert.deepEqual(missed, ["late\n"]);
 });
 
-/** A manager whose messages and log lines are noted. */
+/** Creates a ServiceManager that records its datagrams and log lines in `notes`. */
 function noted(given: Pick<ServiceManagerPorts, "environment"> & { readonly error?: string }): {
   readonly manager: ServiceManager;
   readonly time: FakeTime;
@@ -92,7 +94,7 @@ function messageOf(line: string): string {
   return error === undefined ? msg : `${msg}: ${error}`;
 }
 
-test("ServiceManager tells of readiness and stop, and feeds a watchdog in half its time", () => {
+test("ServiceManager reports READY and STOPPING, and pings the watchdog at half its interval", () => {
   const { manager, time, notes } = noted({
     environment: { NOTIFY_SOCKET: "/s", WATCHDOG_USEC: "3000000", WATCHDOG_PID: "77" },
   });
@@ -108,7 +110,7 @@ test("ServiceManager tells of readiness and stop, and feeds a watchdog in half i
   ]);
 });
 
-test("ServiceManager asks for more time as long as a start takes", () => {
+test("ServiceManager extends the timeout until startup finishes", () => {
   const { manager, time, notes } = noted({ environment: { NOTIFY_SOCKET: "/s" } });
   manager.extendStart()();
   const end = manager.extendStart();
@@ -132,7 +134,7 @@ test("ServiceManager reports a missing quorum, and clears the status when ready"
   );
 });
 
-test("ServiceManager logs as etcd does without a manager, and where that cannot be told", () => {
+test("ServiceManager logs like etcd if systemd is absent or the notification fails", () => {
   const alone = noted({ environment: { WATCHDOG_USEC: "3000000", WATCHDOG_PID: "1" } });
   alone.manager.ready();
   alone.manager.stopping();

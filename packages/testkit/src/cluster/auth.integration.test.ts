@@ -1,7 +1,8 @@
 /**
- * Users, roles and tokens in a cluster: every member knows a token that any of them gave out, gives
- * the same answer to every user, and forgets what was taken back. Alone among themselves, and with
- * members of Go's etcd 3.4, which put passwords into the log in clear and number tokens their way.
+ * Tests users, roles and tokens in a cluster. Every member must accept tokens issued by any other,
+ * make the same authorization decisions, and honor revocations. Runs on Kvorum-only clusters and on
+ * clusters mixed with Go etcd 3.4, which logs passwords in plaintext and numbers tokens
+ * differently.
  */
 
 import assert from "node:assert/strict";
@@ -38,14 +39,14 @@ for (const wanted of mixtures) {
   );
 }
 
-test("members kvorum, go, kvorum take one another's signed tokens", {
+test("members kvorum, go, kvorum accept each other's signed tokens", {
   skip: skipWithoutPrograms(kindsUnderTest(["kvorum", "go", "kvorum"])),
 }, async () => {
   using directory = TemporaryDirectory.create({ name: "keys" });
   const privateKey = join(directory.path, "private.pem");
   const publicKey = join(directory.path, "public.pem");
   const pair = generateKeyPairSync("rsa", { modulusLength: 2048 });
-  // The form that Go 3.4 reads.
+  // Use the key format that Go etcd 3.4 reads.
   writeFileSync(privateKey, pair.privateKey.export({ format: "pem", type: "pkcs1" }));
   writeFileSync(publicKey, pair.publicKey.export({ format: "pem", type: "spki" }));
   const programs = clusterPrograms(kindsUnderTest(["kvorum", "go", "kvorum"]));
@@ -71,7 +72,7 @@ test("members kvorum, go, kvorum take one another's signed tokens", {
 async function run(t: TestContext, cluster: Cluster): Promise<void> {
   const { members } = cluster;
   const [first] = members;
-  // While auth is off, each step goes through another member.
+  // While auth is disabled, send each step through a different member.
   let turn = 0;
   const setUp = (method: string, request: object): Promise<unknown> =>
     invoke(members[turn++ % members.length]!, method, request);
@@ -89,7 +90,7 @@ async function run(t: TestContext, cluster: Cluster): Promise<void> {
   await setUp("Auth/AuthEnable", {});
 
   const root = await login(first!, "root", "rootpw");
-  // Every user logs in at every member: with its password hashed there, or on the way there.
+  // Every user logs in at every member, whether or not that member hashed the user's password.
   for (const [index, owner] of members.entries()) {
     for (const via of members) {
       const token = await login(via, `of-${owner.name}`, `pw-${index}`);
@@ -112,7 +113,7 @@ async function run(t: TestContext, cluster: Cluster): Promise<void> {
     assert.equal(await putText(member, "anywhere", root), "");
   }
 
-  // What is taken back at one member is gone at all of them.
+  // A revocation on one member takes effect on all members.
   const user = `of-${first!.name}`;
   const before = await login(members[1]!, user, "pw-0");
   const change = { name: user, password: "new" };
@@ -132,7 +133,7 @@ async function run(t: TestContext, cluster: Cluster): Promise<void> {
     assert.equal(await putText(member, "w/k", token), "etcdserver: permission denied");
   }
 
-  // A lease ends by itself, though nobody may write its key.
+  // A lease still expires, even though no role may write its key.
   const lease = await invoke<etcdserverpb.LeaseGrantResponse>(
     first!,
     "Lease/LeaseGrant",
@@ -211,7 +212,7 @@ async function login(member: ClusterMember, name: string, password: string): Pro
   return response.token;
 }
 
-/** The text of the refusal, "" for success. */
+/** Puts a key and returns the error message, or "" on success. */
 async function putText(member: ClusterMember, key: string, token: string): Promise<string> {
   const request = { key: bytes(key), value: bytes("v") };
   return (await call(member, "KV/Put", request, token)).message;

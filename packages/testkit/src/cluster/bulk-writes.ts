@@ -1,6 +1,6 @@
 /**
- * Many recorded puts at once, so that a member that is down misses more of the log than its fellows
- * keep, and has to be sent a snapshot.
+ * Sends many concurrent recorded puts, so that a stopped member falls behind the log that its peers
+ * retain and needs a snapshot.
  */
 
 import { latin1ToBytes } from "@kvorum/base";
@@ -12,10 +12,16 @@ import { performCall } from "./recorded-call.ts";
 
 const IN_FLIGHT = 64;
 const KEYS = 500;
-/** Refusals and losses of answers are allowed for, a cluster that takes nothing is not. */
+/**
+ * Maximum attempts per requested put. Tolerates rejections and lost responses, but not a cluster
+ * that accepts no writes.
+ */
 const ATTEMPTS_LIMIT = 2;
 
-/** Resolves when `count` puts are acknowledged. @throws Error when too many are not */
+/**
+ * Resolves when `count` puts have been acknowledged.
+ * @throws Error if too many puts fail.
+ */
 export async function writeBulk(
   load: ClusterLoad,
   options: { readonly via: ClusterMember; readonly count: number },

@@ -1,10 +1,10 @@
 /**
- * Many clients on every member of a cluster, each with one request in flight, that do what the
- * workloads of `history` say; every request, answer and watch response goes into one history.
+ * Runs the `history` workloads with many clients on every member of a cluster, each with one
+ * request in flight. All requests, responses and watch responses are recorded in one history.
  *
- * A client stays with its member: it waits while the member is down and goes on when it is back.
- * The load must not use up the machine, or faults would never meet a member that keeps up: a client
- * rests between two requests.
+ * Each client is pinned to a member: it waits while the member is down and resumes when it is back.
+ * Clients sleep between requests, because on a saturated host, faults would never hit a member that
+ * is caught up.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -21,11 +21,13 @@ import { RecordedWatch } from "./recorded-watch.ts";
 export interface ClusterLoadOptions {
   readonly recorder: HistoryRecorder;
   readonly seed: number;
-  /** One client on each member for each entry. */
+  /** Each member gets one client per profile. */
   readonly profiles: readonly WorkloadProfile[];
-  /** Between two requests of a client. */
+  /** Delay between a client's requests. */
   readonly restMs: number;
-  /** Clients give up after this; default 10 s, longer than any member takes to refuse. */
+  /**
+   * Request timeout. Defaults to 10 s, which is longer than any member takes to reject a request.
+   */
   readonly timeoutMs?: number;
   readonly leaseTtlSeconds?: number;
   readonly maxWatches?: number;
@@ -34,7 +36,7 @@ export interface ClusterLoadOptions {
 const RETRY_MS = 25;
 const MIN_MEASURED_REQUESTS = 50;
 
-/** Requests that ended, by outcome. */
+/** Counts of completed requests, by outcome. */
 export interface LoadCounts {
   done: number;
   refused: number;
@@ -44,7 +46,7 @@ export interface LoadCounts {
 export class ClusterLoad {
   readonly recorder: HistoryRecorder;
   readonly counts: LoadCounts = { done: 0, refused: 0, unknown: 0 };
-  /** How often each error was met, with its text. */
+  /** Number of occurrences of each error, by message. */
   readonly errors = new Map<string, number>();
   readonly #options: ClusterLoadOptions;
   readonly #clients: LoadClient[] = [];
@@ -59,7 +61,7 @@ export class ClusterLoad {
     for (const member of members) this.addMember(member);
   }
 
-  /** A member that joined gets clients too. */
+  /** Starts clients for a member. */
   addMember(member: ClusterMember): void {
     const log = new MemberLog({
       recorder: this.recorder,
@@ -74,7 +76,7 @@ export class ClusterLoad {
         profile,
         random: new SeededRandom(this.#options.seed * 1000 + number),
         client: number,
-        // Reads of lists expect lists: profiles that write other values get keys of their own.
+        // List reads expect list values, so profiles that write other values use separate prefixes.
         prefix: profile === "listAppend" ? "append/" : profile === "locks" ? "locks/" : "hot/",
         ...(this.#options.leaseTtlSeconds === undefined
           ? {}
@@ -87,7 +89,7 @@ export class ClusterLoad {
     }
   }
 
-  /** A member that left: its clients stop; what they saw stays in the history. */
+  /** Stops the clients of a removed member. Their operations stay in the history. */
   async removeMember(member: ClusterMember): Promise<void> {
     const log = this.#logs.get(member);
     this.#logs.delete(member);
@@ -97,14 +99,14 @@ export class ClusterLoad {
     await log?.stop();
   }
 
-  /** A number for a client that is not of this load but writes into the same history. */
+  /** Allocates a client number for an external client that records into the same history. */
   takeClientNumber(): number {
     return this.#nextClient++;
   }
 
   /**
-   * Waits for `count` more requests to be answered; the rate of the load is measured here.
-   * @throws Error after the limit
+   * Waits for `count` more requests to succeed, and measures the throughput while waiting.
+   * @throws Error if `limitMs` elapses first.
    */
   async answered(count: number, limitMs: number): Promise<void> {
     const before = this.counts.done;
@@ -126,20 +128,21 @@ export class ClusterLoad {
     this.#bestPerSecond = Math.max(this.#bestPerSecond, perSecond);
   }
 
-  /** Answered requests a second in the best of the waits of `answered`: what the load can do. */
+  /** The highest throughput measured by any `answered` call, in successful requests per second. */
   get bestPerSecond(): number {
     return this.#bestPerSecond;
   }
 
-  /** No more requests; resolves when all that were sent have ended. Watches go on. */
+  /** Stops sending requests and waits for those in flight. Watches keep running. */
   async stopRequests(): Promise<void> {
     this.#stopping = true;
     await Promise.all(this.#clients.map((client) => client.stopRequests()));
   }
 
   /**
-   * Waits until every member's log and every watch has this revision, then ends all watches.
-   * @returns how many watches must have everything up to it
+   * Waits until every member's log and every watch has reached `revision`, then cancels all
+   * watches.
+   * @returns the number of watches that must have received every event up to `revision`.
    */
   async stopWatches(revision: number, limitMs: number): Promise<number> {
     try {
@@ -159,7 +162,7 @@ export class ClusterLoad {
     return this.#stopping;
   }
 
-  /** @internal Counts an operation that ended. */
+  /** @internal Counts a completed operation. */
   count(operation: Operation): void {
     if (operation.outcome === "done") this.counts.done++;
     else if (operation.outcome === "refused") this.counts.refused++;
@@ -210,7 +213,10 @@ class LoadClient {
     this.#client?.close();
   }
 
-  /** @returns how many of its watches are known to have everything up to the revision. */
+  /**
+   * @returns the number of this client's watches known to have received every event up to
+   *   `revision`.
+   */
   async completeWatches(revision: number, limitMs: number): Promise<number> {
     const complete = await Promise.all(
       this.#watches.map((watch) => watch.complete(revision, limitMs)),
@@ -239,7 +245,7 @@ class LoadClient {
     try {
       this.#client = await this.member.connect();
     } catch {
-      return null; // It is down or starts; the loop tries again.
+      return null; // The member is down or starting; the loop retries.
     }
     return this.#client;
   }

@@ -1,10 +1,10 @@
 /**
- * One member of a cluster as a child process. Unlike a MemberProcess it is not alone: it is told
- * its fellows, it may be up without being able to serve, and its program may change from one start
- * to the next while data, name and addresses stay.
+ * A cluster member that runs as a child process. Unlike a MemberProcess, it has peers and may be
+ * running but unable to serve. Its binary may change across restarts, while its data, name and
+ * addresses stay the same.
  *
- * `launch` returns at once; `serving` waits until the member answers a linearizable read, which
- * needs a leader and a majority.
+ * `launch` returns immediately. `serving` waits until the member serves a linearizable read, which
+ * requires a leader and a quorum.
  */
 
 import { mkdirSync, renameSync } from "node:fs";
@@ -16,20 +16,20 @@ import { TemporaryDirectory } from "../process/temporary-directory.ts";
 import { HANG_LIMIT_MS } from "../process/time-limits.ts";
 import { etcdMethod, RawClient } from "../raw/client.ts";
 
-/** Where a member listens, and how its program gets there. */
+/** A member's listen addresses, and how to launch it in its network. */
 export interface MemberPlace {
   readonly host: string;
   readonly clientPort: number;
   readonly peerPort: number;
-  /** What runs a program in the member's network; empty for the harness's own. */
+  /** Command prefix that runs a binary in the member's network. Empty for the harness's network. */
   readonly launcher: readonly string[];
-  /** Where fellows are told to find it; null for the address on which it listens. */
+  /** The peer URL to advertise, or null to advertise the listen address. */
   readonly advertisedPeerUrl: string | null;
 }
 
-/** What a starting member is told of its cluster. */
+/** The initial cluster configuration passed to a member at startup. */
 export interface Bootstrap {
-  /** `name=url` pairs, comma-separated, the member's own among them. */
+  /** Comma-separated `name=url` pairs, including this member. */
   readonly initialCluster: string;
   readonly state: "new" | "existing";
 }
@@ -40,22 +40,25 @@ const POLL_MS = 20;
 export class ClusterMember {
   readonly name: string;
   readonly dataDirectory: string;
-  /** The program of the next start. */
+  /** The command to use for the next start. */
   command: ServerCommand;
-  /** Read at the next start. */
+  /** The addresses to use for the next start. */
   place: MemberPlace;
-  /** Flags of the next start, behind those of the harness. */
+  /** Extra flags for the next start, appended after the harness's flags. */
   flags: readonly string[];
   bootstrap: Bootstrap;
-  /** Known once the member has answered a status request; 0n before. */
+  /** The member ID, or 0n until the first status response. */
   id = 0n;
-  /** Set when it was removed from the cluster: nothing is asked of it any more. */
+  /** Set once the member is removed from the cluster. The harness then stops querying it. */
   isRemoved = false;
   readonly #child: ServerChild;
   readonly #directory: TemporaryDirectory;
   #control: RawClient | null = null;
   #isPaused = false;
-  /** The first connection since the last start, which others wait for; null once there was one. */
+  /**
+   * The first connection attempt since the last start, which other callers wait for. Null if there
+   * has been none.
+   */
   #opening: { readonly client: Promise<RawClient>; readonly sinceMs: number } | null = null;
   #hasListened = false;
 
@@ -81,7 +84,7 @@ export class ClusterMember {
     this.#child = new ServerChild(join(this.#directory.path, "output.log"));
   }
 
-  /** Name and program, for messages. */
+  /** The member's name and binary, for use in messages. */
   get label(): string {
     return `${this.name} (${this.command.label})`;
   }
@@ -90,7 +93,7 @@ export class ClusterMember {
     return `http://${this.place.host}:${this.place.clientPort}`;
   }
 
-  /** As the fellows know it. */
+  /** The peer URL advertised to other members. */
   get peerUrl(): string {
     return this.place.advertisedPeerUrl ?? `http://${this.place.host}:${this.place.peerPort}`;
   }
@@ -103,7 +106,7 @@ export class ClusterMember {
     return this.#child.exited;
   }
 
-  /** What it printed since its last start. */
+  /** The process output since the last start. */
   get output(): string {
     return this.#child.output;
   }
@@ -116,7 +119,7 @@ export class ClusterMember {
     return this.#isPaused;
   }
 
-  /** True when it runs and may answer. */
+  /** Whether the process is running and not paused. */
   get isUp(): boolean {
     return this.pid !== null && !this.#isPaused;
   }
@@ -140,7 +143,7 @@ export class ClusterMember {
     ];
   }
 
-  /** Starts the process and returns. */
+  /** Starts the process without waiting for it. */
   launch(): void {
     this.#isPaused = false;
     this.#opening = null;
@@ -149,8 +152,9 @@ export class ClusterMember {
   }
 
   /**
-   * Resolves when the member answers a linearizable read.
-   * @throws StartError when the process has ended, or the time runs out (it goes on then).
+   * Resolves when the member serves a linearizable read.
+   * @throws StartError if the process exits or the wait times out. A timeout leaves the process
+   *   running.
    */
   async serving(limitMs = HANG_LIMIT_MS): Promise<void> {
     const read = etcdserverpb.encodeRangeRequest({ key: Uint8Array.of(0) });
@@ -160,12 +164,15 @@ export class ClusterMember {
     });
   }
 
-  /** Resolves when the client port answers at all; a leader is not needed. @throws StartError */
+  /**
+   * Resolves when the client port accepts connections. No leader is required.
+   * @throws StartError
+   */
   async listening(limitMs = HANG_LIMIT_MS): Promise<void> {
     await this.#poll(limitMs, "did not listen", async () => true);
   }
 
-  /** A connection for the harness's own questions; made anew after the member has ended. */
+  /** Returns the harness's control connection, reconnecting if it has closed. */
   async control(): Promise<RawClient> {
     if (this.#control?.connection.isOpen === true) return this.#control;
     this.#control?.close();
@@ -174,8 +181,8 @@ export class ClusterMember {
   }
 
   /**
-   * A new connection to the client port. Dozens of clients wait for a member that starts; were each
-   * of them to try its port, the start would take longer: one tries for all.
+   * Opens a new connection to the client port. During startup, one connection attempt is shared by
+   * all callers, because dozens of clients probing the port would slow the member down.
    */
   async connect(connectTimeoutMs = CONNECT_LIMIT_MS): Promise<RawClient> {
     const { host, clientPort: port } = this.place;
@@ -192,7 +199,7 @@ export class ClusterMember {
     return RawClient.connect({ host, port, connectTimeoutMs });
   }
 
-  /** @throws Error when it does not answer with OK in time. */
+  /** @throws Error if the member does not respond with OK in time. */
   async status(timeoutMs = 2000): Promise<etcdserverpb.StatusResponse> {
     const client = await this.control();
     const status = await client.invoke<etcdserverpb.StatusResponse>(
@@ -204,7 +211,7 @@ export class ClusterMember {
     return status;
   }
 
-  /** SIGSTOP: it holds its connections and answers nothing. */
+  /** Sends SIGSTOP. The member keeps its connections open but stops responding. */
   pause(): void {
     this.#isPaused = true;
     this.#child.signal("SIGSTOP");
@@ -215,13 +222,13 @@ export class ClusterMember {
     this.#child.signal("SIGCONT");
   }
 
-  /** SIGKILL; resolves when the process is gone. */
+  /** Sends SIGKILL and resolves when the process has exited. */
   kill(): Promise<ExitState> {
     this.#isPaused = false;
     return this.#child.kill();
   }
 
-  /** SIGTERM, and SIGKILL after `graceMs`. */
+  /** Sends SIGTERM, then SIGKILL after `graceMs`. */
   stop(graceMs = 15_000): Promise<ExitState> {
     if (this.#isPaused) this.resume();
     this.#control?.close();
@@ -229,14 +236,14 @@ export class ClusterMember {
     return this.#child.stop(graceMs);
   }
 
-  /** Kills it and puts its data aside, as a lost disk does. */
+  /** Simulates a lost disk: kills the member and moves its data directory aside. */
   async wipe(): Promise<void> {
     await this.kill();
     renameSync(this.dataDirectory, `${this.dataDirectory}-lost-${performance.now().toFixed(0)}`);
     mkdirSync(this.dataDirectory, { mode: 0o700 });
   }
 
-  /** Kills the process and removes the directory, or leaves the directory for a look. */
+  /** Kills the process and removes its directory, unless `keepFiles` is set. */
   async dispose(options: { readonly keepFiles: boolean }): Promise<void> {
     this.#control?.close();
     await this.kill();
@@ -260,7 +267,7 @@ export class ClusterMember {
       try {
         if (await check(await this.control())) return;
       } catch {
-        // Not listening yet, or gone again: the deadline decides.
+        // Not listening yet, or down again. Retry until the deadline.
       }
       if (performance.now() > deadlineMs) {
         throw new StartError(`${this.label} ${failure} in ${limitMs} ms`, {

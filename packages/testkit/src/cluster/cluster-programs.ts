@@ -1,17 +1,17 @@
 /**
- * The programs that play the members of a cluster. Tests name them "go" (the etcd on PATH) and
- * "kvorum", so that the same test runs with all of one kind and with any mixture; where a kind is
- * missing, or cannot do it yet, the test skips with the reason.
+ * The server binaries that run cluster members. Tests refer to them as "go" (the etcd on PATH) and
+ * "kvorum", so that one test can run on uniform and mixed clusters. If a binary is missing or lacks
+ * support, the test is skipped with the reason.
  */
 
 import { kvorumServer, referenceServer, type ServerCommand } from "../process/server-command.ts";
 
 export type ProgramKind = "go" | "kvorum";
 
-/** False while the built server founds clusters of one member only. */
+/** Whether the built server supports multi-member clusters. */
 const KVORUM_RUNS_CLUSTERS = true;
 
-/** The program of this kind, or the reason why there is none. */
+/** Returns the command for this kind of server, or the reason why it is unavailable. */
 export function clusterProgram(kind: ProgramKind): ServerCommand | string {
   if (kind === "go") return referenceServer() ?? "not on PATH: etcd";
   if (!KVORUM_RUNS_CLUSTERS) return "kvorum does not run clusters of several members yet";
@@ -19,14 +19,17 @@ export function clusterProgram(kind: ProgramKind): ServerCommand | string {
 }
 
 /**
- * The kinds that a test examines: as given, or the reference alone where KVORUM_TEST_SERVER says
- * so, which proves the test.
+ * Returns the server kinds that a test should run. With KVORUM_TEST_SERVER=reference, every member
+ * runs Go etcd instead, which validates the test itself.
  */
 export function kindsUnderTest(kinds: readonly ProgramKind[]): readonly ProgramKind[] {
   return process.env["KVORUM_TEST_SERVER"] === "reference" ? kinds.map(() => "go") : kinds;
 }
 
-/** One program for each kind. @throws Error with the reason when one is missing */
+/**
+ * Returns one command per kind.
+ * @throws Error with the reason if a binary is unavailable.
+ */
 export function clusterPrograms(kinds: readonly ProgramKind[]): ServerCommand[] {
   return kinds.map((kind) => {
     const program = clusterProgram(kind);
@@ -35,7 +38,7 @@ export function clusterPrograms(kinds: readonly ProgramKind[]): ServerCommand[] 
   });
 }
 
-/** The value of a test's `skip` option for a test that needs these kinds. */
+/** Returns the `skip` option for a test that needs these server kinds. */
 export function skipWithoutPrograms(kinds: readonly ProgramKind[]): string | false {
   for (const kind of kinds) {
     const program = clusterProgram(kind);

@@ -1,11 +1,11 @@
 /**
- * A cluster of member processes: all of one program or a mixture, on loopback ports or in network
- * namespaces, with what an operator does to it (add, remove, promote, update, move the leader) and
- * the questions that decide whether its members agree.
+ * A cluster of member processes, uniform or mixed, on loopback ports or in network namespaces.
+ * Provides operator actions (add, remove, promote, update, move the leader) and checks that the
+ * members agree.
  *
- * Everything is asked through client ports. Operations that etcd may refuse for a while (a young
- * leader, a fellow not long enough connected) are repeated up to a limit, as an operator would;
- * any other refusal is thrown.
+ * All requests go through client ports. Operations that etcd may reject temporarily (a newly
+ * elected leader, a peer that connected too recently) are retried up to a time limit, as an
+ * operator would. Any other rejection is thrown.
  */
 
 import { readFileSync } from "node:fs";
@@ -21,18 +21,21 @@ import type { NamespaceNetwork } from "./network-namespaces.ts";
 import { TcpRelay } from "./tcp-relay.ts";
 
 export interface ClusterOptions {
-  /** One for each initial member: m1, m2, ... */
+  /** One command per initial member. The members are named m1, m2 and so on. */
   readonly programs: readonly ServerCommand[];
-  /** Flags of every member. */
+  /** Flags passed to every member. */
   readonly flags?: readonly string[];
-  /** Null: loopback. Must have room for members that are added later; the caller disposes it. */
+  /**
+   * The network to run in, or null for loopback. It must have capacity for members added later. The
+   * caller disposes of it.
+   */
   readonly network?: NamespaceNetwork | null;
-  /** Seed of relays in front of every peer port, on loopback only; null for none. */
+  /** Seed for the TCP relays in front of the peer ports, or null for no relays. Loopback only. */
   readonly relaySeed?: number | null;
   readonly parentDirectory?: string | null;
 }
 
-/** What all members were found to agree on. */
+/** The state that all members agree on. */
 export interface Agreement {
   readonly revision: number;
   readonly hash: number;
@@ -42,15 +45,15 @@ export interface Agreement {
 const CLIENT_PORT = 2379;
 const PEER_PORT = 2380;
 const POLL_MS = 30;
-/** Refusals that pass by themselves. */
+/** Matches transient errors that are worth retrying. */
 const TRANSIENT_REJECTION =
   /unhealthy cluster|not enough started members|no leader|leader changed|timed out|is not ready|in sync with leader|connection|no reply/;
 const LOG_TAIL_CHARACTERS = 3500;
 
 export class Cluster {
-  /** In the order of their making; removed ones stay in it, marked. */
+  /** All members in creation order, including those marked as removed. */
   readonly members: ClusterMember[] = [];
-  /** In front of the members with the same place in `members`; empty without relays. */
+  /** The relay for the member at the same index in `members`. Empty if relays are disabled. */
   readonly relays: TcpRelay[] = [];
   readonly network: NamespaceNetwork | null;
   readonly #relaySeed: number | null;
@@ -64,7 +67,7 @@ export class Cluster {
     this.#parentDirectory = options.parentDirectory ?? null;
   }
 
-  /** A running cluster, every member of which serves. */
+  /** Starts a cluster and resolves when every member is serving. */
   static async start(options: ClusterOptions): Promise<Cluster> {
     for (let attempt = 0; ; attempt++) {
       const cluster = new Cluster(options);
@@ -80,7 +83,7 @@ export class Cluster {
       } catch (error) {
         const logs = cluster.logs();
         await cluster.dispose();
-        // Someone else may have taken a port between its choice and the bind.
+        // Another process may have taken a port between its selection and the bind.
         const portTaken =
           error instanceof StartError && /address already in use/i.test(error.output);
         if (portTaken && attempt < 3) continue;
@@ -89,17 +92,20 @@ export class Cluster {
     }
   }
 
-  /** Members that belong to the cluster, whether they run or not. */
+  /** Members that have not been removed, whether or not they are running. */
   get present(): ClusterMember[] {
     return this.members.filter((member) => !member.isRemoved);
   }
 
-  /** Members that may answer. */
+  /** Members that are running and not paused. */
   get up(): ClusterMember[] {
     return this.present.filter((member) => member.isUp);
   }
 
-  /** Every member that runs serves, and its id is known. @throws StartError */
+  /**
+   * Waits until every running member is serving and its ID is known.
+   * @throws StartError
+   */
   async allServing(limitMs = HANG_LIMIT_MS): Promise<void> {
     await Promise.all(
       this.up.map(async (member) => {
@@ -110,8 +116,8 @@ export class Cluster {
   }
 
   /**
-   * The member that most of those that answer hold to be the leader, in the newest term of which
-   * anyone knows; null when there is none at the moment.
+   * Returns the leader reported by most of the responding members in the highest known term, or
+   * null if there is currently none.
    */
   async findLeader(): Promise<ClusterMember | null> {
     const responses = await Promise.allSettled(this.up.map((member) => member.status(1000)));
@@ -130,7 +136,10 @@ export class Cluster {
     return this.members.find((member) => member.id === winner[0] && member.isUp) ?? null;
   }
 
-  /** Waits for a leader. @throws Error after the limit */
+  /**
+   * Waits for a leader.
+   * @throws Error if `limitMs` elapses first.
+   */
   async leader(limitMs = HANG_LIMIT_MS): Promise<ClusterMember> {
     let found: ClusterMember | null = null;
     await until(
@@ -148,7 +157,7 @@ export class Cluster {
     return this.up.filter((member) => member !== leader);
   }
 
-  /** Leadership goes to this member; resolves when it holds it. */
+  /** Transfers leadership to `target`, and resolves when it is the leader. */
   async moveLeader(target: ClusterMember, limitMs = HANG_LIMIT_MS): Promise<void> {
     await until(
       async () => {
@@ -162,8 +171,9 @@ export class Cluster {
   }
 
   /**
-   * Adds a member through the API and starts it with empty data; resolves when it runs. It may not
-   * serve yet: a learner never does, a voter when it has caught up.
+   * Adds a member through the API and starts it with an empty data directory. Resolves once it is
+   * launched, which may be before it serves: a voter serves after catching up, and a learner never
+   * does.
    */
   async addMember(
     command: ServerCommand,
@@ -182,7 +192,7 @@ export class Cluster {
     return member;
   }
 
-  /** A member that is not started and of which the cluster knows nothing yet. */
+  /** Creates a member without starting it or adding it to the cluster's membership. */
   async prepareMember(command: ServerCommand): Promise<ClusterMember> {
     const index = this.members.length;
     const member = new ClusterMember({
@@ -197,7 +207,9 @@ export class Cluster {
     return member;
   }
 
-  /** Resolves when the cluster has taken the removal; the process should end by itself soon. */
+  /**
+   * Resolves when the cluster has accepted the removal. The process should then exit on its own.
+   */
   async removeMember(member: ClusterMember): Promise<void> {
     assert(member.id !== 0n, `${member.label} has no id yet`);
     const via = this.up.find((one) => one !== member) ?? null;
@@ -205,9 +217,10 @@ export class Cluster {
     member.isRemoved = true;
   }
 
-  /** Repeats until the learner has caught up. */
+  /** Promotes a learner, retrying until it has caught up. */
   async promoteMember(member: ClusterMember): Promise<void> {
-    // Followers of etcd 3.4 pass it on to the leader themselves; asked directly, it cannot get lost.
+    // etcd 3.4 followers forward this request, but sending it directly to the leader ensures that
+    // it is not lost.
     await this.#change("Cluster/MemberPromote", { ID: member.id }, await this.leader());
   }
 
@@ -215,7 +228,7 @@ export class Cluster {
     await this.#change("Cluster/MemberUpdate", { ID: member.id, peerURLs: [peerUrl] });
   }
 
-  /** The members as the cluster has them, asked of one member. */
+  /** Returns the member list as reported by `via`. */
   async memberList(via: ClusterMember): Promise<readonly etcdserverpb.Member[]> {
     const client = await via.control();
     const reply = await client.invoke<etcdserverpb.MemberListResponse>("Cluster/MemberList", {});
@@ -223,8 +236,8 @@ export class Cluster {
   }
 
   /**
-   * Waits until all running members are at one revision with one hash.
-   * @throws Error that names every member's state when they do not get there.
+   * Waits until all running members have the same revision and hash.
+   * @throws Error listing each member's state if they do not converge.
    */
   async agreement(limitMs = HANG_LIMIT_MS): Promise<Agreement> {
     const deadlineMs = performance.now() + limitMs;
@@ -246,7 +259,7 @@ export class Cluster {
     }
   }
 
-  /** The last lines of every member, for a failure. */
+  /** Returns the tail of every member's log, for failure messages. */
   logs(): string {
     return this.members
       .map((member) => {
@@ -261,7 +274,9 @@ export class Cluster {
     await Promise.all(this.relays.map((relay) => relay.close()));
   }
 
-  /** A fresh place for the member with this number: new ports, or its namespace. */
+  /**
+   * Allocates addresses for the member at `index`: free loopback ports, or its namespace's address.
+   */
   async place(index: number): Promise<MemberPlace> {
     if (this.network === null) {
       const [clientPort, peerPort] = await freePorts(2);
@@ -293,7 +308,7 @@ export class Cluster {
     return { ...place, advertisedPeerUrl: relay.url };
   }
 
-  /** What a member is told that joins the cluster that has these members. */
+  /** Returns the bootstrap configuration for `joiner` to join a cluster of `members`. */
   #joining(members: readonly etcdserverpb.Member[], joiner: ClusterMember): Bootstrap {
     const pairs = members.flatMap((one) => {
       const name = one.ID === joiner.id ? joiner.name : one.name;
@@ -302,7 +317,7 @@ export class Cluster {
     return { initialCluster: pairs.join(","), state: "existing" };
   }
 
-  /** A change of membership, repeated while it is refused for a passing reason. */
+  /** Sends a membership change, retrying on transient errors. */
   async #change<T>(method: string, request: object, via: ClusterMember | null = null): Promise<T> {
     const deadlineMs = performance.now() + HANG_LIMIT_MS;
     for (let attempt = 0; ; attempt++) {
@@ -312,7 +327,7 @@ export class Cluster {
         return await client.invoke<T>(method, request, { timeoutMs: 10_000 });
       } catch (error) {
         const text = messageOf(error);
-        // Done by an attempt whose answer was lost.
+        // An earlier attempt succeeded, but its response was lost.
         if (attempt > 0 && /member not found/.test(text) && method === "Cluster/MemberRemove") {
           return {} as T;
         }
@@ -337,8 +352,8 @@ export class Cluster {
 }
 
 /**
- * Runs a body with a cluster and takes it down afterwards. A failure carries the end of every
- * member's log; with KVORUM_KEEP_FAILED set, their files stay.
+ * Runs `body` with a new cluster, then tears the cluster down. Errors include the tail of every
+ * member's log. If KVORUM_KEEP_FAILED is set, the members' files are kept after a failure.
  */
 export async function withCluster<T>(
   options: ClusterOptions,
@@ -358,7 +373,10 @@ export async function withCluster<T>(
   }
 }
 
-/** Polls until the condition holds. @throws Error that names what did not come. */
+/**
+ * Polls until `condition` holds.
+ * @throws Error naming `options.what` on timeout.
+ */
 export async function until(
   condition: () => Promise<boolean>,
   options: { readonly limitMs: number; readonly what: string },
@@ -386,7 +404,11 @@ function namedUrl(member: ClusterMember): string {
   return `${member.name}=${member.peerUrl}`;
 }
 
-/** @throws Error while the members are at different revisions: a hash of all keys is not cheap. */
+/**
+ * Returns each member's hash, but only once their revisions match, because hashing all keys is
+ * expensive.
+ * @throws Error if the revisions differ.
+ */
 async function hashesOf(members: readonly ClusterMember[]): Promise<Agreement[]> {
   const states = await Promise.all(members.map((member) => member.status()));
   const revisions = states.map((status) => status.header?.revision ?? 0);

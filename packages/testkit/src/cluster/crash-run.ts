@@ -1,10 +1,10 @@
 /**
- * SIGKILL to members of a cluster under load, again and again: mostly the leader, sometimes
- * another, sometimes so many at once that no majority is left. The killed come back on their data.
- * Afterwards nothing acknowledged may be lost and the whole history must be linearizable.
+ * Repeatedly sends SIGKILL to members of a cluster under load: usually the leader, sometimes a
+ * follower, and sometimes enough members to lose quorum. Killed members restart with their data.
+ * Afterwards, no acknowledged write may be lost and the whole history must be linearizable.
  *
- * Long runs are cut into clusters of a few dozen kills each, so that a history stays small enough to
- * be held and judged at once.
+ * Long runs start a new cluster every few dozen kills, so that each history is small enough to be
+ * checked in memory.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -17,7 +17,7 @@ import { nextCommittedWriteMs, quantile } from "./leader-loss.ts";
 import { type RecordedRunResult, runRecorded } from "./recorded-run.ts";
 
 export interface CrashRunOptions {
-  /** One for each member. */
+  /** One command per member. */
   readonly programs: readonly ServerCommand[];
   readonly seed: number;
   readonly cycles: number;
@@ -28,7 +28,7 @@ export interface CrashRunOptions {
 export interface CrashRunResult {
   readonly cycles: number;
   readonly kills: number;
-  /** From each kill of a leader to the next committed write. */
+  /** Time from each leader kill to the next committed write. */
   readonly recoveriesMs: readonly number[];
   readonly operations: number;
   readonly done: number;
@@ -38,10 +38,10 @@ export interface CrashRunResult {
 }
 
 const CYCLES_OF_A_CLUSTER = 25;
-/** So small that restarts meet snapshots, and followers that were away get one. */
+/** A low snapshot count, so that restarts load snapshots and lagging followers are sent one. */
 const FLAGS: readonly string[] = ["--snapshot-count", "500"];
 
-/** @throws Error that names seed and cycle, and what was violated. */
+/** @throws Error naming the seed, the cycle and the violation. */
 export async function runCrashes(options: CrashRunOptions): Promise<CrashRunResult> {
   const recoveriesMs: number[] = [];
   const totals = { kills: 0, operations: 0, done: 0, unknown: 0, watchReceipts: 0 };
@@ -108,7 +108,10 @@ async function crashOneCluster(
   }
 }
 
-/** The leader in three of five cycles; all of them in one of thirty. */
+/**
+ * Picks the members to kill: only the leader in three of five cycles, and all members in one of
+ * thirty.
+ */
 async function chooseVictims(cluster: Cluster, random: SeededRandom): Promise<ClusterMember[]> {
   const leader = await cluster.leader();
   const others = cluster.up.filter((member) => member !== leader);

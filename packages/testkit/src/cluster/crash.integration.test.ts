@@ -1,7 +1,8 @@
 /**
- * SIGKILL to the members of a three-member cluster under load: nothing acknowledged is lost, the
- * history is linearizable, watches are complete, and after the loss of a leader writes go on in
- * time. KVORUM_CLUSTER_CRASH_CYCLES sets the number of cycles; main.js runs any number.
+ * Sends SIGKILL to the members of a three-member cluster under load. Checks that no acknowledged
+ * write is lost, the history is linearizable, watches are complete, and writes resume in time after
+ * losing the leader. KVORUM_CLUSTER_CRASH_CYCLES sets the number of cycles; main.js runs any
+ * number.
  */
 
 import assert from "node:assert/strict";
@@ -13,16 +14,16 @@ import { quantile } from "./leader-loss.ts";
 
 const cycles = Number(process.env["KVORUM_CLUSTER_CRASH_CYCLES"] ?? "15");
 /**
- * With default time-outs: docs/spec/reliability.md 7. The promise is about the 99th of a hundred;
- * of a dozen, one may meet a split vote, which takes another time-out.
+ * Recovery limit with default timeouts (docs/spec/reliability.md 7). The guarantee is for the 99th
+ * percentile. In a dozen samples, one may hit a split vote, which adds another election timeout.
  */
 const RECOVERY_LIMIT_MS = 2500;
-/** P12: ten election time-outs. */
+/** P12: ten election timeouts. */
 const LONGEST_RECOVERY_MS = 10_000;
 
 const kinds = kindsUnderTest(["kvorum", "kvorum", "kvorum"]);
 
-test(`three members keep every promise over ${cycles} rounds of kills under load`, {
+test(`three members uphold all guarantees over ${cycles} rounds of kills under load`, {
   skip: skipWithoutPrograms(kinds),
 }, async (t) => {
   const seed = 2;

@@ -1,7 +1,7 @@
 /**
- * Faults of network, process and disk, one after the other, on a running cluster in namespaces.
- * Every fault ends by itself; after each, writes must go on within the promise of reliability.md
- * (P12): ten election time-outs.
+ * Injects network, process and disk faults, one at a time, into a cluster running in network
+ * namespaces. Every fault is temporary. After each one, writes must resume within ten election
+ * timeouts, as reliability.md guarantees (P12).
  */
 
 import { assert } from "@kvorum/base";
@@ -21,16 +21,21 @@ export interface FaultScene {
 
 export interface ClusterFault {
   readonly name: string;
-  /** A larger cluster is something else for it, so that it is worth to be suffered there too. */
+  /**
+   * Whether the fault behaves differently in a larger cluster, and so is worth running there too.
+   */
   readonly dependsOnSize?: boolean;
-  /** Programs that it needs. */
+  /** External programs that the fault requires. */
   readonly needs: readonly string[];
-  /** Brings the fault about; what it returns ends it. */
+  /** Injects the fault and returns a function that clears it. */
   readonly begin: (scene: FaultScene) => Promise<() => Promise<void>>;
 }
 
 const ELECTION_TIMEOUT_MS = 1000;
-/** Longer than any election time-out is drawn, so that another leader is elected meanwhile. */
+/**
+ * Longer than the maximum randomized election timeout, so that a new leader is elected during the
+ * fault.
+ */
 const FAULT_MS = 2600;
 const LOSS_PERCENT = 15;
 const SLOW_SYNC_MS = 400;
@@ -81,7 +86,7 @@ export const clusterFaults: readonly ClusterFault[] = [
     dependsOnSize: true,
     needs: [],
     begin: async (scene) => {
-      // Of three, each is the neighbour of each: one link is cut instead, which leaves a chain.
+      // A ring of three members is fully connected, so cut one link instead to form a chain.
       if (scene.network.membersCount > 3) scene.network.cutToRing();
       else {
         const { leader, others } = await roles(scene);
@@ -129,7 +134,10 @@ export const clusterFaults: readonly ClusterFault[] = [
   },
 ];
 
-/** Runs one fault to its end. @returns milliseconds from its end to the next committed write. */
+/**
+ * Injects a fault, then clears it.
+ * @returns the milliseconds from clearing the fault to the next committed write.
+ */
 export async function sufferFault(fault: ClusterFault, scene: FaultScene): Promise<number> {
   const end = await fault.begin(scene);
   try {

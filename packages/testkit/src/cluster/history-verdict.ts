@@ -1,4 +1,4 @@
-/** What the checkers say of a history of real processes. */
+/** Runs the history checkers on a history recorded from real processes. */
 
 import { closeSync, mkdtempSync, openSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,13 +8,13 @@ import type { History } from "../history/history.ts";
 import { historyLines } from "../history/history-file.ts";
 
 const SHOWN_VIOLATIONS = 20;
-/** The clients' timers and the members' are read on one machine, but a busy one. */
+/** Clients and members share one host's clock, but the host is busy. */
 const LEASE_TOLERANCE_MS = 5;
 
 /**
- * With KVORUM_KEEP_FAILED set, a history that breaks a promise is written to a file, which
- * history/main.js judges again.
- * @throws Error that lists the violations
+ * Checks a history. If it has violations and KVORUM_KEEP_FAILED is set, the history is saved to a
+ * file that history/main.js can check again.
+ * @throws Error listing the violations.
  */
 export function evaluateHistory(
   history: History,

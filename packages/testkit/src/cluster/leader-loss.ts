@@ -1,4 +1,7 @@
-/** How long nobody can write after a leader was lost: docs/spec/reliability.md 1 (P12) and 7. */
+/**
+ * Measures how long writes are unavailable after losing the leader: docs/spec/reliability.md 1
+ * (P12) and 7.
+ */
 
 import { latin1ToBytes } from "@kvorum/base";
 import { etcdserverpb } from "@kvorum/proto";
@@ -9,14 +12,16 @@ import type { ClusterMember } from "./cluster-member.ts";
 import { performCall } from "./recorded-call.ts";
 
 const PROBE_EVERY_MS = 50;
-/** A probe that was passed on to the lost leader is never answered: others overtake it. */
+/**
+ * A probe forwarded to the lost leader never gets a response, but later probes do not wait for it.
+ */
 const PROBE_TIMEOUT_MS = 10_000;
 
 /**
- * From `sinceMs` (of performance.now()) to the acknowledgement of the first write that was sent
- * after it, in milliseconds. Writes are sent to every survivor again and again, because one that a
- * follower passed on to the lost leader is lost with it.
- * @throws Error when none is acknowledged in HANG_LIMIT_MS
+ * Returns the milliseconds from `sinceMs` (a performance.now() value) until the first
+ * acknowledgement of a write sent after that time. Writes are sent repeatedly to every survivor,
+ * because a write forwarded to the lost leader is dropped.
+ * @throws Error if no write is acknowledged within HANG_LIMIT_MS.
  */
 export async function nextCommittedWriteMs(
   load: ClusterLoad,
@@ -60,13 +65,13 @@ export async function nextCommittedWriteMs(
     }
     return firstMs;
   } finally {
-    // Closing ends those that nobody will answer, as unknown.
+    // Closing the clients completes the unanswered probes with an unknown outcome.
     for (const client of clients) client.close();
     await Promise.all(probes);
   }
 }
 
-/** The q-quantile by nearest rank; 0 for no values. */
+/** Returns the nearest-rank `q`-quantile, or 0 if `values` is empty. */
 export function quantile(values: readonly number[], q: number): number {
   if (values.length === 0) return 0;
   const sorted = [...values].sort((a, b) => a - b);

@@ -1,7 +1,7 @@
 /**
- * The proof that the harness sees a loss: a majority of members is put back to an older state of
- * its disk, behind everybody's back. What was acknowledged since then is gone, and the history must
- * show it.
+ * Verifies that the harness detects data loss. A majority of members is silently rolled back to an
+ * older copy of their data directories. This loses the writes acknowledged since the copy, which
+ * the history check must report.
  */
 
 import assert from "node:assert/strict";
@@ -15,7 +15,7 @@ import { runRecorded } from "./recorded-run.ts";
 
 const kinds = kindsUnderTest(["kvorum", "kvorum", "kvorum"]);
 
-test("a cluster that lost acknowledged writes is found out", {
+test("the harness detects a cluster that lost acknowledged writes", {
   skip: skipWithoutPrograms(kinds),
 }, async () => {
   using backup = TemporaryDirectory.create({ name: "stale" });

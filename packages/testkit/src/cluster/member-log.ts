@@ -1,7 +1,7 @@
 /**
- * What one member tells of its committed log, revision by revision, through a watch over all keys
- * that never stops: the checkers learn from it what became of requests without an answer. Where the
- * member was down while its past was compacted, the log has a gap and goes on as a new piece.
+ * Records one member's committed revisions through a continuous watch on all keys. The checkers use
+ * this log to determine the outcome of requests that got no response. If revisions were compacted
+ * while the member was down, the log has a gap and continues in a new `Piece`.
  */
 
 import { etcdserverpb, type mvccpb } from "@kvorum/proto";
@@ -17,7 +17,7 @@ interface Piece {
 }
 
 const ALL_KEYS = Uint8Array.of(0);
-/** The revision of an empty store is 1, and has no events. */
+/** An empty store is at revision 1, which has no events. */
 const FIRST_REVISION = 2;
 
 export class MemberLog {
@@ -48,12 +48,15 @@ export class MemberLog {
     });
   }
 
-  /** Resolves when it holds this revision. @throws Error after the limit */
+  /**
+   * Resolves when the log contains `revision`.
+   * @throws Error if `limitMs` elapses first.
+   */
   reached(revision: number, limitMs: number): Promise<void> {
     return revision < FIRST_REVISION ? Promise.resolve() : this.#watch.reached(revision, limitMs);
   }
 
-  /** Ends the watch and writes the pieces into the history. */
+  /** Cancels the watch and writes the recorded revisions to the history. */
   async stop(): Promise<void> {
     await this.#watch.stop();
     for (const { from, to, revisions } of this.#pieces) {
@@ -72,7 +75,8 @@ export class MemberLog {
     let current: mvccpb.Event[] | null = null;
     for (const event of response.events) {
       const revision = event.kv?.modRevision ?? 0;
-      // Twice or too late: the checker of watches has the response and judges it.
+      // Skip duplicate and out-of-order events. The watch checker sees the same response and
+      // reports them.
       if (revision < chunk.to || (revision === chunk.to && current === null)) continue;
       if (current === null || revision !== chunk.to) {
         current = [];

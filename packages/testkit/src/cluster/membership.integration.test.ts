@@ -1,6 +1,6 @@
 /**
- * The life of members as operators live it, with Debian's etcdctl: add, learn, promote, move to
- * another address, remove, replace; and what a cluster must refuse. Issue 3, "Bootstrap and life".
+ * Tests the member lifecycle as an operator drives it with Debian's etcdctl: add, add as a learner,
+ * promote, change address, remove and replace. Also tests the changes that a cluster must reject.
  */
 
 import assert from "node:assert/strict";
@@ -14,7 +14,9 @@ import { clusterPrograms, kindsUnderTest, skipWithoutPrograms } from "./cluster-
 
 const kinds = kindsUnderTest(["kvorum", "kvorum", "kvorum"]);
 const skip = skipWithoutPrograms(kinds) || skipWithout("etcdctl");
-/** What a change is refused with while members have not found each other. */
+/**
+ * Matches the errors for a membership change made before the members have connected to each other.
+ */
 const UNSETTLED = /unhealthy cluster|not enough started members|in sync with leader|is not ready/;
 
 interface Output {
@@ -23,7 +25,7 @@ interface Output {
   readonly stderr: string;
 }
 
-/** Runs etcdctl to its end; never rejects for its exit code. */
+/** Runs etcdctl until it exits. A nonzero exit code does not reject the promise. */
 function etcdctl(
   endpoints: ClusterMember | readonly ClusterMember[],
   ...args: readonly string[]
@@ -46,7 +48,7 @@ function etcdctl(
   });
 }
 
-/** Runs etcdctl, which must succeed. @returns its standard output */
+/** Runs etcdctl, asserts that it succeeds and returns its standard output. */
 async function ok(
   endpoints: ClusterMember | readonly ClusterMember[],
   ...args: readonly string[]
@@ -56,7 +58,7 @@ async function ok(
   return stdout;
 }
 
-/** As ok(), repeated while the cluster says that it has not settled. */
+/** Like ok(), but retries while the cluster reports that it is not ready. */
 async function settled(via: ClusterMember, ...args: readonly string[]): Promise<string> {
   let output: Output | null = null;
   await until(
@@ -72,7 +74,7 @@ async function settled(via: ClusterMember, ...args: readonly string[]): Promise<
 
 const hex = (id: bigint): string => id.toString(16);
 
-/** Takes what `member add` printed for the joiner's environment. */
+/** Configures `joiner` from the ID and environment variables that `member add` printed. */
 function adopt(joiner: ClusterMember, printed: string): void {
   const id = /^Member +([0-9a-f]+) added to cluster/m.exec(printed);
   const initialCluster = /^ETCD_INITIAL_CLUSTER="([^"]*)"$/m.exec(printed);
@@ -104,7 +106,7 @@ async function withMembers(body: (cluster: Cluster) => Promise<void>): Promise<v
   await withCluster({ programs: clusterPrograms(kinds) }, body);
 }
 
-test("a learner is added, learns, is promoted and leads", { skip }, () =>
+test("a learner is added, catches up, is promoted and becomes the leader", { skip }, () =>
   withMembers(async (cluster) => {
     const [first] = cluster.members;
     await ok(first!, "put", "before", "1");
@@ -147,7 +149,7 @@ test("a learner is added, learns, is promoted and leads", { skip }, () =>
   }),
 );
 
-test("a removed member ends by itself, and its place is taken by a new one", { skip }, () =>
+test("a removed member exits, and a new member replaces it", { skip }, () =>
   withMembers(async (cluster) => {
     const leader = await cluster.leader();
     const leaving = cluster.members.find((member) => member !== leader)!;
@@ -160,7 +162,7 @@ test("a removed member ends by itself, and its place is taken by a new one", { s
     const unknown = await etcdctl(leader, "member", "remove", hex(leaving.id));
     assert.match(unknown.stderr, /etcdserver: member not found/);
 
-    // Started again on its old data it learns that it is no member any more.
+    // When restarted with its old data, the member discovers that it was removed.
     leaving.launch();
     await endedByItself(leaving);
     assert.match(leaving.output, /"msg":"data-dir used by this member must be removed"/);
@@ -174,7 +176,7 @@ test("a removed member ends by itself, and its place is taken by a new one", { s
   }),
 );
 
-test("the leader is removed while it leads, and the others go on", { skip }, () =>
+test("the remaining members keep serving after the leader is removed", { skip }, () =>
   withMembers(async (cluster) => {
     const leader = await cluster.leader();
     const [other] = await cluster.followers();
@@ -209,7 +211,7 @@ test("a member moves to another address with its data", { skip }, () =>
         "m",
       ),
     );
-    // It must be found by the others too, not only find them.
+    // The other members must also be able to reach it at its new address.
     await cluster.moveLeader(moving);
     await ok(moving, "put", "k", "3");
     await cluster.agreement();
@@ -232,7 +234,7 @@ test("a member that lost its disk is replaced under its old name", { skip }, () 
   }),
 );
 
-test("changes that would cost the quorum are refused", { skip }, () =>
+test("changes that would lose quorum are rejected", { skip }, () =>
   withMembers(async (cluster) => {
     const leader = await cluster.leader();
     const [down, up] = await cluster.followers();
@@ -249,7 +251,7 @@ test("changes that would cost the quorum are refused", { skip }, () =>
       twice.stderr,
       /etcdserver: (Peer URLs already exists|unhealthy cluster|re-configuration failed)/,
     );
-    // The one that is down may go: that brings the quorum nearer.
+    // Removing the stopped member is allowed, because that does not endanger quorum.
     await settled(leader, "member", "remove", hex(down!.id));
     down!.isRemoved = true;
     await ok(leader, "put", "k", "v");
@@ -257,7 +259,7 @@ test("changes that would cost the quorum are refused", { skip }, () =>
   }),
 );
 
-test("etcdctl asks all members at once", { skip }, () =>
+test("etcdctl queries all members in one command", { skip }, () =>
   withMembers(async (cluster) => {
     const leader = await cluster.leader();
     await ok(cluster.members, "put", "k", "v");

@@ -1,7 +1,8 @@
 /**
- * Go etcd 3.4 and Kvorum in one cluster, under load: each member leads in turn, members come and
- * go, are killed and restarted, and get a snapshot from the other side. At the end every member has
- * the same hash, and the history keeps every promise. Issue 3, "Mixed clusters".
+ * Runs Go etcd 3.4 and Kvorum in one cluster under load. Each member becomes the leader in turn,
+ * and members join, leave, are killed and restarted, and receive snapshots from the other
+ * implementation. At the end, all members must have the same hash and the history must satisfy
+ * every guarantee.
  */
 
 import assert from "node:assert/strict";
@@ -20,7 +21,7 @@ import {
 } from "./cluster-programs.ts";
 import { runRecorded } from "./recorded-run.ts";
 
-/** More than the 5,000 entries that both servers keep behind a snapshot of their log. */
+/** More than the 5,000 log entries that both servers retain after a snapshot. */
 const MISSED_ENTRIES = 6000;
 const FLAGS: readonly string[] = ["--snapshot-count", "300"];
 
@@ -35,7 +36,7 @@ for (const { wanted, joiner } of mixtures) {
   const label = wanted.join(", ");
 
   test(
-    `a cluster of ${label} keeps every promise, each member leading in turn`,
+    `a cluster of ${label} upholds all guarantees as leadership rotates`,
     {
       skip,
     },
@@ -69,7 +70,7 @@ for (const { wanted, joiner } of mixtures) {
       await load.answered(100, 15_000);
       await cluster.moveLeader(joined);
       await load.answered(60, 15_000);
-      // The leader itself is removed: it has to end, and the others to go on.
+      // Remove the leader itself. It must exit, and the other members must keep serving.
       await load.removeMember(joined);
       await cluster.removeMember(joined);
       const exit = await endOf(joined);
@@ -80,7 +81,7 @@ for (const { wanted, joiner } of mixtures) {
   );
 
   test(
-    `a member of ${label} that missed too much gets a snapshot from the other side`,
+    `a lagging member of ${label} receives a snapshot from the other implementation`,
     {
       skip,
     },
@@ -91,7 +92,11 @@ for (const { wanted, joiner } of mixtures) {
           await cluster.moveLeader(sender);
           await receiver.kill();
           await writeBulk(load, { via: sender, count: MISSED_ENTRIES });
-          assert.equal(await cluster.findLeader(), sender, "the leader changed meanwhile");
+          assert.equal(
+            await cluster.findLeader(),
+            sender,
+            "the leader changed during the bulk writes",
+          );
           receiver.launch();
           await receiver.serving();
           await load.answered(60, 15_000);
@@ -118,7 +123,7 @@ function run(
   });
 }
 
-/** Every member lists the same members. */
+/** Asserts that all members report the same member list. */
 async function sameMembers(cluster: Cluster): Promise<void> {
   const lists = await Promise.all(cluster.up.map((member) => cluster.memberList(member)));
   const text = (members: readonly etcdserverpb.Member[]): string =>
@@ -130,7 +135,10 @@ async function sameMembers(cluster: Cluster): Promise<void> {
   assert.equal(lists[0]!.length, cluster.present.length);
 }
 
-/** One pair each way between different kinds; by the mixture as named, also when all play Go. */
+/**
+ * Returns a Go-to-Kvorum and a Kvorum-to-Go pair. Uses the requested `kinds`, even if all members
+ * actually run Go etcd.
+ */
 function directions(
   cluster: Cluster,
   kinds: readonly ProgramKind[],
@@ -143,7 +151,7 @@ function directions(
   ];
 }
 
-/** Whether the member's log tells of a snapshot taken in since its last start. */
+/** Whether the member's log shows that it applied a snapshot since its last start. */
 function tookSnapshot(member: ClusterMember): boolean {
   return /applied snapshot|restored snapshot/.test(member.output);
 }

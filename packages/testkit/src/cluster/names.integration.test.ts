@@ -1,7 +1,7 @@
 /**
- * Members that know each other by host names, and a name server that answers late, never and
- * wrongly: a name without an answer concerns nobody but its member, and members that once found each
- * other do so again without it. One comes back at another address.
+ * Tests members that address each other by host name, with a DNS server that responds late,
+ * incorrectly or not at all. An unresolvable name must affect only its own member, and members that
+ * have connected before must reconnect without DNS. One member restarts at a different address.
  */
 
 import { writeFileSync } from "node:fs";
@@ -16,16 +16,16 @@ import { clusterPrograms, skipWithoutPrograms } from "./cluster-programs.ts";
 import { NamespaceNetwork } from "./network-namespaces.ts";
 
 const NAMES = ["m1", "m2", "m3"];
-/** The place to which the second member moves. */
+/** Index of the namespace that the second member moves to. */
 const NEW_PLACE = 3;
 const NO_MEMBER = 4;
-/** So long that both sides give their connections up. */
+/** Long enough for both sides to drop their connections. */
 const PAUSE_MS = 6_000;
 const LATE_MS = 1_000;
 
 const skip = skipWithoutPrograms(["kvorum"]) || NamespaceNetwork.skip();
 
-test("two members of three serve whatever the name server does", { skip }, async (t) => {
+test("two of three members keep serving despite DNS failures", { skip }, async (t) => {
   using network = NamespaceNetwork.create(NO_MEMBER + 1);
   using directory = TemporaryDirectory.create({ name: "names" });
   const places = new Map(NAMES.map((name, i) => [`${name}.test`, [network.address(i)]]));
@@ -43,7 +43,7 @@ test("two members of three serve whatever the name server does", { skip }, async
     peerPort: 2380,
     launcher: [
       ...network.launcher(place),
-      // Mounts of `ip netns exec` are its own.
+      // `ip netns exec` uses a private mount namespace, so the host does not see this mount.
       ...["sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"', resolverFile],
     ],
     advertisedPeerUrl: `http://${name}.test:2380`,

@@ -1,6 +1,6 @@
 /**
- * Clusters of three and of five in network namespaces, under load, while links are cut, packets
- * lost, members paused and disks slow: docs/spec/reliability.md 6. The history is judged at the
+ * Runs three- and five-member clusters in network namespaces under load, with partitions, packet
+ * loss, paused members and slow disks: docs/spec/reliability.md 6. The history is checked at the
  * end.
  */
 

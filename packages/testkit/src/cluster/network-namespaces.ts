@@ -1,13 +1,13 @@
 /**
- * A network of its own for every member: one namespace each, joined by a bridge, with packet
- * filters that cut single directions or lose a share of the packets. docs/spec/reliability.md 6.
+ * Gives each member its own network namespace, joined by a bridge, with packet filters that block
+ * individual directions or drop a percentage of packets. See docs/spec/reliability.md 6.
  *
- * Addresses come from 198.18.0.0/15, the block that RFC 2544 sets aside for tests, so that nothing
- * real can be meant. The harness reaches every member through the bridge; filters look at members'
- * addresses only, so that clients stay connected while members are cut off.
+ * Addresses come from 198.18.0.0/15, which RFC 2544 reserves for testing, so they cannot refer to
+ * real hosts. The harness reaches every member through the bridge. Filters match only member
+ * addresses, so clients stay connected while members are partitioned.
  *
- * All that is made here carries the id of this process in its name. It is removed by dispose(), at
- * the latest when this process exits; what a killed process left behind is removed by the next run.
+ * The name of every resource includes this process's ID. Resources are removed by dispose(), or at
+ * process exit at the latest. The next run removes those left by a killed process.
  */
 
 import { execFileSync } from "node:child_process";
@@ -16,7 +16,7 @@ import { assert } from "@kvorum/base";
 import { findProgram } from "../process/programs.ts";
 
 const MAX_MEMBERS = 9;
-/** The host part of the harness's own address on the bridge. */
+/** The host part of the harness's address on the bridge. */
 const HARNESS_HOST = 254;
 const NAME_PREFIX = "kvorum-";
 const LINK_PREFIX = "kv";
@@ -26,12 +26,12 @@ let networksMade = 0;
 export class NamespaceNetwork {
   readonly membersCount: number;
   readonly #bridge: string;
-  /** Bridge, namespaces and links share it. */
+  /** Part of the names of the bridge, the namespaces and the links. */
   readonly #tag: string;
   readonly #subnet: string;
-  /** Whether packets of a directed link are dropped, at [to][from]. */
+  /** Whether each directed link drops all packets, indexed by [to][from]. */
   readonly #isCut: boolean[][];
-  /** Packets of a hundred that a directed link loses, at [to][from]. */
+  /** Packet loss percentage of each directed link, indexed by [to][from]. */
   readonly #lossPercent: number[][];
   readonly #onExit = (): void => this.dispose();
   #isDisposed = false;
@@ -46,7 +46,7 @@ export class NamespaceNetwork {
     this.#lossPercent = matrix(membersCount, 0);
   }
 
-  /** The value of a test's `skip` option: false, or why no namespaces can be made here. */
+  /** Returns a test's `skip` option: false, or the reason why namespaces cannot be created here. */
   static skip(): string | false {
     for (const program of ["ip", "nft"]) {
       if (findProgram(program) === null) return `not on PATH: ${program}`;
@@ -80,18 +80,18 @@ export class NamespaceNetwork {
     return network;
   }
 
-  /** The harness's own address, to which members can send. */
+  /** The address at which members can reach the harness. */
   get harnessAddress(): string {
     return `${this.#subnet}.${HARNESS_HOST}`;
   }
 
-  /** The address of a member, counted from 0. */
+  /** Returns the address of the member with this zero-based index. */
   address(member: number): string {
     assert(member >= 0 && member < this.membersCount, `member ${member}`);
     return `${this.#subnet}.${member + 1}`;
   }
 
-  /** What runs a program inside the member's namespace, to be put in front of its arguments. */
+  /** Returns the command prefix that runs a program inside the member's namespace. */
   launcher(member: number): readonly string[] {
     return ["ip", "netns", "exec", this.#namespace(member)];
   }
@@ -113,7 +113,10 @@ export class NamespaceNetwork {
     for (const member of new Set([...groupA, ...groupB])) this.#applyFilters(member);
   }
 
-  /** Lets every member talk to its two neighbours only: any majority overlaps, none is the same. */
+  /**
+   * Lets each member reach only its two neighbors, so that members see different, overlapping
+   * majorities.
+   */
   cutToRing(): void {
     const count = this.membersCount;
     for (let to = 0; to < count; to++) {
@@ -125,7 +128,7 @@ export class NamespaceNetwork {
     }
   }
 
-  /** Every link between members loses this share of its packets, at random. */
+  /** Randomly drops `percent` percent of the packets on every link between members. */
   lose(percent: number): void {
     for (const [to, row] of this.#lossPercent.entries()) {
       row.fill(percent);
@@ -133,7 +136,7 @@ export class NamespaceNetwork {
     }
   }
 
-  /** All links work again. */
+  /** Removes all partitions and packet loss. */
   heal(): void {
     for (let to = 0; to < this.membersCount; to++) {
       this.#isCut[to]!.fill(false);
@@ -142,14 +145,17 @@ export class NamespaceNetwork {
     }
   }
 
-  /** Removes all of it; may be called twice. Processes inside must have ended. */
+  /**
+   * Removes the namespaces, links and bridge. Idempotent. Processes in the namespaces must have
+   * exited.
+   */
   dispose(): void {
     if (this.#isDisposed) return;
     this.#isDisposed = true;
     process.removeListener("exit", this.#onExit);
     for (let member = 0; member < this.membersCount; member++) {
-      // The link's outer end goes with its inner one, once nothing runs inside; deleted by hand,
-      // it is gone even if something does.
+      // The outer end of the link is removed automatically only once nothing runs in the namespace.
+      // Deleting it explicitly works even if a process is still running.
       runQuietly("ip", ["link", "delete", this.#outerLink(member)]);
       runQuietly("ip", ["netns", "delete", this.#namespace(member)]);
     }
@@ -194,7 +200,7 @@ export class NamespaceNetwork {
     }
   }
 
-  /** Replaces the rules of the member's namespace in one step. */
+  /** Atomically replaces the filter rules in the member's namespace. */
   #applyFilters(to: number): void {
     const rules: string[] = [];
     for (let from = 0; from < this.membersCount; from++) {
@@ -220,10 +226,10 @@ export class NamespaceNetwork {
   }
 }
 
-/** The first 24-bit block of the test addresses that no interface has. */
+/** Returns a /24 block of the test range that no interface uses. */
 function freeSubnet(): string {
   const taken = run("ip", ["-4", "-oneline", "address", "show"]);
-  // Two runs that start together choose differently.
+  // Start at a PID-based offset, so that concurrent runs pick different blocks.
   const first = process.pid + networksMade;
   for (let i = 0; i < 512; i++) {
     const block = (first + i) % 512;
@@ -233,7 +239,7 @@ function freeSubnet(): string {
   throw new Error("no free block of test addresses");
 }
 
-/** Removes what processes that no longer exist have made. */
+/** Removes namespaces and links left by processes that have exited. */
 function removeLeftovers(): void {
   const isOrphan = (tag: string): boolean => {
     const pid = Number.parseInt(tag.split("x")[0]!, 36);
@@ -255,7 +261,7 @@ function matrix<T>(size: number, value: T): T[][] {
   return Array.from({ length: size }, () => new Array<T>(size).fill(value));
 }
 
-/** @throws Error with what the program printed. */
+/** @throws Error containing the program's error output. */
 function run(program: string, args: readonly string[], input = ""): string {
   try {
     return execFileSync(program, args, {
@@ -271,7 +277,7 @@ function run(program: string, args: readonly string[], input = ""): string {
   }
 }
 
-/** For removals: what is not there needs no removal. */
+/** Runs a removal command, ignoring "not found" errors. */
 function runQuietly(program: string, args: readonly string[]): void {
   try {
     run(program, args);

@@ -1,8 +1,8 @@
 /**
- * SIGSTOP to members of a cluster under load, for seconds up to a minute, as a container's pause, a
- * sleeping laptop or the migration of a machine does it: one member, two, or all at once. When they
- * go on, they serve: no member ends, no store is marked as suspect, nothing acknowledged is
- * lost, and the whole history is linearizable.
+ * Suspends one, two or all members of a cluster under load with SIGSTOP, for up to a minute. This
+ * simulates a paused container, a sleeping laptop or a VM migration. After resuming, the members
+ * must serve again: no member exits, no store is marked as suspect, no acknowledged write is lost,
+ * and the whole history is linearizable.
  */
 
 import { existsSync } from "node:fs";
@@ -17,12 +17,12 @@ import { nextCommittedWriteMs } from "./leader-loss.ts";
 import { runRecorded } from "./recorded-run.ts";
 
 export interface PauseRunOptions {
-  /** One for each member. */
+  /** One command per member. */
   readonly programs: readonly ServerCommand[];
   readonly seed: number;
-  /** Of single members, in all. */
+  /** Total number of pauses, counting each paused member separately. */
   readonly pauses: number;
-  /** Each lasts from a second to this. */
+  /** Maximum pause duration. The minimum is one second. */
   readonly longestMs: number;
   readonly log?: (line: string) => void;
 }
@@ -32,21 +32,24 @@ export interface PauseRunResult {
   readonly pausedMs: number;
   readonly done: number;
   readonly unknown: number;
-  /** From the end of pauses to the next committed write, at worst. */
+  /** The longest time from resuming the members to the next committed write. */
   readonly longestRecoveryMs: number;
 }
 
 const SHORTEST_MS = 1000;
-/** Between two requests of a client: a load that a machine can bear for an hour beside other work. */
+/**
+ * Delay between a client's requests. Keeps the load low enough to run for an hour alongside other
+ * work.
+ */
 const REST_MS = 40;
-/** So that one history stays small enough to be judged at once. */
+/** Pauses per cluster. Keeps each history small enough to be checked as a whole. */
 const PAUSES_OF_A_CLUSTER = 8;
-/** Requests that a majority must answer while the others stand still. */
+/** Number of requests that a majority must serve while the other members are paused. */
 const CONCURRENT_RESPONSES = 20;
-/** The file by which a store asks to be written again at the next start. */
+/** Marker file that makes the next startup rewrite the store. */
 const SUSPECT_MARKER = "member/snap/kvorum.mdb.suspect";
 
-/** @throws Error that names the seed and the pause, and what was violated */
+/** @throws Error naming the seed, the pause and the violation. */
 export async function runPauses(options: PauseRunOptions): Promise<PauseRunResult> {
   const totals = { pauses: 0, pausedMs: 0, done: 0, unknown: 0, longestRecoveryMs: 0 };
   for (let part = 0; totals.pauses < options.pauses; part++) {
@@ -83,7 +86,7 @@ export async function runPauses(options: PauseRunOptions): Promise<PauseRunResul
   return totals;
 }
 
-/** One member in four of six rounds, two or all of them in the others. */
+/** Picks the members to pause: one member in four of six rounds, otherwise two or all. */
 function chooseVictims(cluster: Cluster, random: SeededRandom): ClusterMember[] {
   const members = [...cluster.up];
   const roll = random.below(6);
@@ -95,7 +98,10 @@ function chooseVictims(cluster: Cluster, random: SeededRandom): ClusterMember[] 
   return victims;
 }
 
-/** Resolves with the time from the last member's going on to the next committed write. */
+/**
+ * Pauses `victims`, and resolves with the time from resuming the last one to the next committed
+ * write.
+ */
 async function pauseMembers(
   cluster: Cluster,
   options: {

@@ -1,6 +1,6 @@
 /**
- * Members of a loaded cluster stand still and go on. main.js --pauses runs any number of pauses,
- * longer ones too; here one is longer than a lost connection or leader takes to be noticed.
+ * Suspends and resumes members of a cluster under load. Pauses here can exceed the time needed to
+ * detect a lost connection or leader. Use main.js --pauses for more or longer pauses.
  */
 
 import assert from "node:assert/strict";
@@ -13,7 +13,7 @@ const LONGEST_MS = 7_000;
 
 const kinds = kindsUnderTest(["kvorum", "kvorum", "kvorum"]);
 
-test(`three members go on serving after ${PAUSES} pauses under load`, {
+test(`three members keep serving after ${PAUSES} pauses under load`, {
   skip: skipWithoutPrograms(kinds),
 }, async (t) => {
   const seed = 5;

@@ -1,6 +1,6 @@
 /**
- * Sends one recorded request once and writes down how it ended. Nothing is retried: an attempt that
- * failed is an operation of its own, else "at most once" could not be checked.
+ * Sends a request once and records its outcome. Requests are never retried: each attempt must be a
+ * separate operation, or at-most-once execution could not be checked.
  */
 
 import { etcdserverpb, type MethodDescriptor } from "@kvorum/proto";
@@ -21,20 +21,20 @@ const services: Record<Method, string> = {
   LeaseTimeToLive: "Lease",
 };
 
-/** Statuses that a client makes up; any name for them that the table lacks would do. */
+/** A client-generated status. Any code that is not in the status table would work. */
 const DEADLINE_EXCEEDED = 4;
 const SORT_BY_VALUE = 4;
 
 export interface CallPlace {
   readonly recorder: HistoryRecorder;
   readonly client: RawClient;
-  /** Number of the logical client, for the history. */
+  /** The logical client number recorded in the history. */
   readonly clientNumber: number;
   readonly member: ClusterMember;
   readonly timeoutMs: number;
 }
 
-/** Resolves with the ended operation, whatever became of it. */
+/** Performs the call and resolves with the completed operation, whatever its outcome. */
 export async function performCall(call: Call, place: CallPlace): Promise<Operation> {
   const operation = place.recorder.callAny(call, {
     client: place.clientNumber,
@@ -59,19 +59,25 @@ export async function performCall(call: Call, place: CallPlace): Promise<Operati
   return operation;
 }
 
-/** Such answers lose the lease in 3.7, except where values had to be read for the order. */
+/**
+ * Whether etcd 3.7 omits leases from the response: it does for keys-only ranges, unless it had to
+ * read the values to sort by them.
+ */
 function isKeysOnly(call: Call): boolean {
   return (
     call.method === "Range" && call.request.keysOnly && call.request.sortTarget !== SORT_BY_VALUE
   );
 }
 
-/** etcd 3.4 keeps the lease in answers of keys only, the 3.7 of the checkers' model leaves it out. */
+/**
+ * Clears the leases in a keys-only response. etcd 3.4 includes them, but the checkers model 3.7,
+ * which omits them.
+ */
 function leaveOutLeases(response: etcdserverpb.RangeResponse): void {
   for (const kv of response.kvs) kv.lease = 0n;
 }
 
-/** One message each way on a stream of its own. */
+/** Sends one keep-alive on a dedicated stream and records the response. */
 function keepAliveOnce(
   operation: Operation,
   place: CallPlace & { readonly method: MethodDescriptor; readonly request: Uint8Array },

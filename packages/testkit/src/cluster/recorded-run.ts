@@ -1,6 +1,6 @@
 /**
- * A load on a cluster with whatever a test does to it meanwhile, and at the end the verdict: all
- * members agree, and the history holds every promise that the checkers know.
+ * Runs a load on a cluster while a test injects faults, then checks that all members agree and that
+ * the history satisfies every guarantee that the checkers cover.
  */
 
 import type { CheckReport } from "../history/check-history.ts";
@@ -14,7 +14,7 @@ import { evaluateHistory } from "./history-verdict.ts";
 export interface RecordedRunOptions {
   readonly seed: number;
   readonly profiles?: readonly WorkloadProfile[];
-  /** Default 12 ms. */
+  /** Delay between a client's requests. Defaults to 12 ms. */
   readonly restMs?: number;
   readonly leaseTtlSeconds?: number;
   readonly agreementLimitMs?: number;
@@ -26,13 +26,13 @@ export interface RecordedRunResult {
   readonly done: number;
   readonly unknown: number;
   readonly watchReceipts: number;
-  /** Watches that were open at the end and had to have every event. */
+  /** Number of watches that were open at the end and must have received every event. */
   readonly completeWatches: number;
   readonly elapsedMs: number;
   readonly figures: CheckReport["figures"];
-  /** Answered requests a second between faults, at best. */
+  /** Peak throughput between faults, in successful requests per second. */
   readonly bestPerSecond: number;
-  /** Errors that clients met, most frequent first. */
+  /** Errors that clients received, most frequent first. */
   readonly errors: string;
 }
 
@@ -45,14 +45,14 @@ const defaultProfiles: readonly WorkloadProfile[] = [
   "listAppend",
 ];
 /**
- * Fewer answered requests than this, and the faults met no load: the run is void. A number and not a
- * rate, which says as much of the machine as of the load.
+ * With fewer successful requests, the faults hit no real load and the run is invalid. This is a
+ * count rather than a rate, because a rate depends as much on the host as on the load.
  */
 const MIN_COMPLETED_REQUESTS = 200;
 
 /**
- * Runs the body with the load on all present members, then ends the load and judges.
- * @throws Error with all violations; or when the members disagree; or when there was too little load
+ * Runs `body` with load on all present members, then stops the load and checks the results.
+ * @throws Error if the history has violations, the members disagree, or there was too little load.
  */
 export async function runRecorded(
   cluster: Cluster,

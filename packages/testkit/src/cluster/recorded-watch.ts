@@ -1,9 +1,9 @@
 /**
- * A watch of one member that goes on over all its lives: whenever its stream ends it is made again
- * where it stopped, as client libraries do, and every response goes into the history. Told that the
- * member has compacted what it wanted, it goes on behind the compaction as a new watch.
+ * A watch on one member that survives the member's restarts and records every response in the
+ * history. Like a client library, it resumes where it left off whenever its stream closes. If the
+ * next revision has been compacted, it continues after the compaction as a new watch.
  *
- * It has a stream of its own, so that a progress response for the whole stream is its own too.
+ * Each watch has a dedicated stream, so stream-wide progress responses apply to it.
  */
 
 import { etcdserverpb } from "@kvorum/proto";
@@ -18,9 +18,9 @@ export interface RecordedWatchOptions {
   readonly member: ClusterMember;
   readonly clientNumber: number;
   readonly request: etcdserverpb.WatchCreateRequest;
-  /** Called with each response after it was recorded. */
+  /** Called with each response after it has been recorded. */
   readonly onResponse?: (response: etcdserverpb.WatchResponse) => void;
-  /** Called when the watch goes on from this revision, behind a compaction. */
+  /** Called when the watch restarts at `fromRevision` after a compaction. */
   readonly onCompacted?: (fromRevision: number) => void;
 }
 
@@ -31,13 +31,19 @@ export class RecordedWatch {
   readonly #options: RecordedWatchOptions;
   readonly #loop: Promise<void>;
   #watch: Watch | null = null;
-  /** Where the next segment starts; 0: from then on. */
+  /** The start revision of the next segment, or 0 to watch from the current revision. */
   #nextRevision: number;
   #stream: RawStream | null = null;
-  /** Everything up to it has come, as events or a progress mark say. */
+  /**
+   * All events up to this revision have been received, according to events or progress
+   * notifications.
+   */
   #seenRevision = 0;
   #isRunning = true;
-  /** The harness ends it complete: for the history it stays open. */
+  /**
+   * Set once the watch is known to be complete. The history then treats it as still open after the
+   * harness stops it.
+   */
   #staysOpen = false;
   #onProgress: (() => void) | null = null;
 
@@ -47,7 +53,10 @@ export class RecordedWatch {
     this.#loop = this.#run();
   }
 
-  /** Resolves when it has an event of this revision or a later one. @throws Error after the limit */
+  /**
+   * Resolves when the watch has received an event at or after `revision`.
+   * @throws Error if `limitMs` elapses first.
+   */
   async reached(revision: number, limitMs: number): Promise<void> {
     const deadlineMs = performance.now() + limitMs;
     while (this.#nextRevision <= revision) {
@@ -69,8 +78,8 @@ export class RecordedWatch {
   }
 
   /**
-   * Asks the member how far it is; nothing happens while the stream is broken. Go members are not
-   * asked: before 3.4.25 etcd answers ahead of events that are still to come.
+   * Requests a progress notification. Does nothing if the stream is down, or for a Go member,
+   * because etcd before 3.4.25 responds ahead of undelivered events.
    */
   requestProgress(): void {
     if (!this.#options.member.command.isKvorum) return;
@@ -78,9 +87,11 @@ export class RecordedWatch {
   }
 
   /**
-   * Asks for progress until the member says that all is delivered up to this revision; from then
-   * on the history owes its checkers every event. False where that cannot be found out: a Go
-   * member, or no stream, or one that starts later. @throws Error after the limit
+   * Requests progress until the member confirms delivery up to `revision`. The checkers then
+   * require every event to be in the history.
+   * @returns false if completeness cannot be determined: the member runs Go etcd, the stream is
+   *   down, or the watch starts after `revision`.
+   * @throws Error if `limitMs` elapses first.
    */
   async complete(revision: number, limitMs: number): Promise<boolean> {
     const { member } = this.#options;
@@ -100,7 +111,7 @@ export class RecordedWatch {
     return this.#staysOpen;
   }
 
-  /** Ends the watch; resolves when nothing more can be recorded. */
+  /** Cancels the watch, and resolves when nothing more can be recorded. */
   async stop(): Promise<void> {
     this.#isRunning = false;
     this.#stream?.cancel();
@@ -114,7 +125,7 @@ export class RecordedWatch {
       else {
         await this.#segment(client);
         client.close();
-        // A member that refuses at once must not be asked in a tight loop.
+        // Back off, so that immediate rejections do not cause a tight loop.
         if (this.#isRunning) await pause(RETRY_MS);
       }
     }
@@ -126,11 +137,11 @@ export class RecordedWatch {
     try {
       return await member.connect();
     } catch {
-      return null; // It is down or starts; the loop tries again.
+      return null; // The member is down or starting; the loop retries.
     }
   }
 
-  /** One stream, from its create request to its end. */
+  /** Runs one stream, from its create request until it closes. */
   #segment(client: RawClient): Promise<void> {
     const { recorder, member, clientNumber } = this.#options;
     return new Promise((resolve) => {
@@ -168,8 +179,9 @@ export class RecordedWatch {
   }
 
   /**
-   * The Go members of tests, 3.4.23, remove the deletions of the very revision at which they compact, and
-   * watch from there without a word. Asked before the first events of a segment are recorded.
+   * Whether the current segment may be missing deletions. The Go etcd used in tests (3.4.23)
+   * removes deletions at the compact revision itself, yet serves a watch from that revision without
+   * an error. Called before the first events of a segment are recorded.
    */
   #mayLackDeletions({ segments }: Watch): boolean {
     const { request, receipts } = segments.at(-1)!;
@@ -181,10 +193,10 @@ export class RecordedWatch {
     );
   }
 
-  /** What it wanted is compacted, so that it goes on as a new watch. */
+  /** Continues as a new watch after the requested revision was compacted. */
   #goOnBehind(compactRevision: number): void {
     this.#watch = null;
-    // A tombstone at the compaction's revision may be gone: start behind it.
+    // A tombstone at the compact revision may have been removed, so start after it.
     this.#nextRevision = compactRevision + 1;
     this.#options.onCompacted?.(this.#nextRevision);
   }
@@ -202,7 +214,7 @@ export class RecordedWatch {
     const isMark = response.events.length === 0 && !response.created;
     const seen = isMark ? (response.header?.revision ?? 0) : last;
     if (seen > this.#seenRevision) this.#seenRevision = seen;
-    // A piece of a revision is not the revision.
+    // Do not advance past a revision until its last fragment arrives.
     if (last > 0 && !response.fragment) this.#nextRevision = last + 1;
     const callback = this.#onProgress;
     this.#onProgress = null;

@@ -1,6 +1,6 @@
 /**
- * Peer connections that are slow, that stand open and carry nothing, and that break again and
- * again: docs/spec/reliability.md 6 (relays). Three members on loopback, no privileges needed.
+ * Tests peer connections that are slow, stalled or repeatedly reset: docs/spec/reliability.md 6
+ * (relays). Runs three members on loopback and needs no privileges.
  */
 
 import assert from "node:assert/strict";
@@ -13,13 +13,13 @@ import { runRecorded } from "./recorded-run.ts";
 
 const kinds = kindsUnderTest(["kvorum", "kvorum", "kvorum"]);
 const SEED = 12;
-/** Each way; a heartbeat and its answer still fit into an election time-out several times. */
+/** One-way delay. Several heartbeat round trips still fit in an election timeout. */
 const DELAY = { baseMs: 20, jitterMs: 60 };
 const RESETS = 15;
-/** P12: ten election time-outs. */
+/** P12: ten election timeouts. */
 const RECOVERY_LIMIT_MS = 10_000;
 
-test("three members keep every promise over late, stalled and broken connections", {
+test("three members uphold all guarantees over delayed, stalled and reset connections", {
   skip: skipWithoutPrograms(kinds),
 }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
@@ -33,10 +33,10 @@ test("three members keep every promise over late, stalled and broken connections
       for (const relay of cluster.relays) relay.setDelay(DELAY);
       await load.answered(200, 30_000);
       const after = await (await cluster.leader()).status();
-      assert.equal(after.raftTerm, term, "late bytes alone cost a leader its place");
+      assert.equal(after.raftTerm, term, "latency alone caused a leader change");
       for (const relay of cluster.relays) relay.setDelay({ baseMs: 0, jitterMs: 0 });
 
-      // Half open: nobody gets anything to the leader, and no connection ends.
+      // Simulate half-open connections: no data reaches the leader, but no connection closes.
       const leader = await cluster.leader();
       const relay = cluster.relays[cluster.members.indexOf(leader)]!;
       relay.stall();

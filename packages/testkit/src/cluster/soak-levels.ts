@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { ClusterMember } from "./cluster-member.ts";
 
 export interface Usage {
-  /** The store, and the copies that are made of it for snapshots. */
+  /** Size of the store and its snapshot copies. */
   readonly diskMib: number;
   /** Resident memory without mapped files, which would count the store again. */
   readonly memoryMib: number;
@@ -14,7 +14,7 @@ export interface Usage {
 /** With fewer samples, warm-up cannot be distinguished from growth. */
 export const MIN_SAMPLES = 12;
 const GROWTH_FACTOR = 1.15;
-/** One more snapshot in flight, or a garbage collection that is late. */
+/** Allows for one extra snapshot in flight or a delayed garbage collection. */
 const SLACK_MIB: Usage = { diskMib: 16, memoryMib: 24 };
 
 export function measureUsage(member: ClusterMember): Usage {

@@ -83,7 +83,10 @@ async function readGrpc({ kind, url, range, afterChunk }: PacedRead): Promise<Re
   return { status, message: `no status; RST_STREAM ${rstCode}; ${error}` };
 }
 
-/** From gRPC's HTTP/2 specification. Every other code means Internal. */
+/**
+ * Maps RST_STREAM codes to gRPC statuses, per gRPC's HTTP/2 specification. All other codes map to
+ * Internal.
+ */
 const statusOfReset: ReadonlyMap<number, number> = new Map([
   [constants.NGHTTP2_REFUSED_STREAM, GRPC_UNAVAILABLE],
   [constants.NGHTTP2_CANCEL, GRPC_CANCELED],

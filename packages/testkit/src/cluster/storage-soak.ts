@@ -33,7 +33,7 @@ import {
 export interface StorageSoakOptions {
   readonly programs: readonly ServerCommand[];
   readonly seed: number;
-  /** No round starts after this time. At least one round runs. */
+  /** No new round starts after this duration. At least one round always runs. */
   readonly durationMs: number;
   readonly log?: (line: string) => void;
 }
@@ -51,9 +51,12 @@ const KEYS = 3000;
 const RANGE = { key: Buffer.from("pods/"), rangeEnd: Buffer.from("pods0") };
 const PUTS_PER_TXN = 100;
 const SLOW_BYTES_PER_SECOND = 1 << 20;
-/** How long stalled readers stall. One more stalls for the whole run. */
+/** How long a stalled reader waits. One additional reader stalls for the whole run. */
 const STALL_MS = 90_000;
-/** A suspended follower misses more entries than the leader keeps or has in flight. */
+/**
+ * Enough puts that a suspended follower misses more entries than the leader retains or has in
+ * flight.
+ */
 const MISSED_PUTS = 1500;
 const FLAGS = ["--snapshot-count=200", "--snapshot-catchup-entries=100"];
 
@@ -131,7 +134,10 @@ class StorageSoak {
     await pause(2000);
   }
 
-  /** Rewrites all keys, alternating with temporary ones, then deletes and compacts those. */
+  /**
+   * Fragments the store: rewrites all keys interleaved with temporary keys, then deletes and
+   * compacts the temporary keys.
+   */
   async #fragment(): Promise<void> {
     for (let first = 0; first < KEYS; first += PUTS_PER_TXN / 2) {
       const success = Array.from({ length: PUTS_PER_TXN }, (_, i) => ({
@@ -153,7 +159,8 @@ class StorageSoak {
     const before = installedCount();
     const hasInstalled = async (): Promise<boolean> => {
       follower.pause();
-      // One at a time, so that each is a message and the leader's window of messages fills up.
+      // Send puts sequentially, so that each is a separate Raft message and the leader's in-flight
+      // window fills up.
       for (let i = 0; i < MISSED_PUTS; i++) {
         await this.#retry("put", this.#steady, "KV/Put", { key: Buffer.from("filler") });
       }
@@ -266,7 +273,7 @@ class StorageSoak {
     );
   }
 
-  /** Resolves early when the soak stops. */
+  /** Sleeps for `ms`, or until the soak stops. */
   async #sleep(ms: number): Promise<void> {
     const endMs = performance.now() + ms;
     while (!this.#stopping.signal.aborted && performance.now() < endMs) await pause(100);

@@ -1,6 +1,6 @@
 /**
- * Three Go members become Kvorum members on the same data directories, one at a time, while clients
- * go on: nothing acknowledged is lost. Issue 3, "Take-over".
+ * Replaces three Go etcd members with Kvorum on the same data directories, one at a time and under
+ * load. No acknowledged write may be lost.
  */
 
 import { test } from "node:test";
@@ -25,7 +25,7 @@ for (const [label, snapshotCount] of [
     await withCluster({ programs, flags }, async (cluster) => {
       const result = await runRecorded(cluster, { seed, leaseTtlSeconds: 5 }, async (load) => {
         await load.answered(500, 20_000);
-        // The leader comes last: the cluster has both kinds as followers and as leader.
+        // Replace the leader last, so that both implementations run as follower and as leader.
         const order = [...(await cluster.followers()), await cluster.leader()];
         for (const member of order) {
           await member.stop();

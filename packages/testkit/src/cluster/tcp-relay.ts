@@ -1,20 +1,20 @@
 /**
- * A TCP relay in front of one member's peer port, for what packet filters cannot do: late bytes, a
- * connection that stands open and carries nothing, and connections that are reset. All peers reach
- * the member through it; what the member sends on connections of its own goes through theirs.
+ * A TCP relay in front of one member's peer port. It injects faults that packet filters cannot:
+ * latency, stalled connections and connection resets. All peers reach the member through its relay,
+ * and the member's outgoing connections go through the peers' relays.
  */
 
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { Random } from "@kvorum/base";
 
 export interface RelayDelay {
-  /** Every chunk of bytes waits this long, */
+  /** Minimum delay for each chunk. */
   readonly baseMs: number;
-  /** and up to so much longer; the order of a direction is kept. */
+  /** Maximum additional random delay. Chunks stay in order within each direction. */
   readonly jitterMs: number;
 }
 
-/** Beyond this the relay stops reading from the sender, as a full pipe does. */
+/** Backpressure limit: with this many bytes buffered, the relay stops reading from the sender. */
 const MAX_HELD_BYTES = 4 * 1024 * 1024;
 
 export class TcpRelay {
@@ -44,19 +44,19 @@ export class TcpRelay {
     return relay;
   }
 
-  /** Where peers are to connect. */
+  /** The URL that peers should connect to. */
   get url(): string {
     const address = this.#server.address();
     if (address === null || typeof address === "string") throw new Error("the relay is closed");
     return `http://127.0.0.1:${address.port}`;
   }
 
-  /** Of bytes that arrive from now on, in both directions. */
+  /** Sets the delay for bytes that arrive from now on, in both directions. */
   setDelay(delay: RelayDelay): void {
     this.#delay = delay;
   }
 
-  /** Connections stay open, and new ones are taken, but nothing passes until `resume`. */
+  /** Stops forwarding data until `resume`. Connections stay open, and new ones are accepted. */
   stall(): void {
     this.#isStalled = true;
   }
@@ -66,7 +66,7 @@ export class TcpRelay {
     for (const direction of this.#directions) direction.flush();
   }
 
-  /** Breaks all connections; peers may connect again at once. */
+  /** Drops all connections. Peers can reconnect immediately. */
   reset(): void {
     for (const direction of [...this.#directions]) direction.reset();
   }
@@ -82,7 +82,7 @@ export class TcpRelay {
     return this.#isStalled;
   }
 
-  /** When bytes that arrive now may pass, by performance.now(). */
+  /** Returns the performance.now() time at which a chunk arriving now should be forwarded. */
   dueMs(): number {
     const { baseMs, jitterMs } = this.#delay;
     const jitter = jitterMs === 0 ? 0 : this.#random.below(jitterMs + 1);
@@ -103,7 +103,7 @@ export class TcpRelay {
       near.destroy();
       far.destroy();
     };
-    // The loss of one side is the loss of the other; a half-closed connection has no use here.
+    // When either side closes, close both. Half-closed connections are not needed here.
     for (const socket of [near, far]) {
       socket.once("close", end);
       socket.on("error", end);
@@ -111,7 +111,7 @@ export class TcpRelay {
   }
 }
 
-/** Bytes on their way from one socket to another. */
+/** One direction of a relayed connection, with its buffered bytes. */
 class Direction {
   readonly #relay: TcpRelay;
   readonly #from: Socket;
@@ -127,7 +127,7 @@ class Direction {
     from.on("data", (bytes: Uint8Array) => this.#take(bytes));
   }
 
-  /** Passes on what is due, in the order in which it came. */
+  /** Forwards the chunks that are due, in arrival order. */
   flush(): void {
     if (this.#timer !== null) clearTimeout(this.#timer);
     this.#timer = null;
@@ -144,9 +144,9 @@ class Direction {
   }
 
   /**
-   * Not resetAndDestroy(): on a socket that still connects or writes it leaves libuv with a request
-   * that never ends, and the process spins for ever. Bytes that were not read make the kernel send
-   * a reset all the same.
+   * Uses destroy() instead of resetAndDestroy(). On a socket that is still connecting or writing,
+   * the latter leaves a libuv request that never completes, and the process spins forever. The
+   * kernel still sends a reset if there are unread bytes.
    */
   reset(): void {
     this.#from.destroy();

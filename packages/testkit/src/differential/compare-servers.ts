@@ -1,7 +1,7 @@
 /**
- * One comparison from one seed: fresh members, generated steps, and on a difference everything
- * that is needed to repeat it. With `shrinkAttempts` the steps are shortened by replaying parts of
- * them against fresh members until nothing more can be left out.
+ * Runs one seeded comparison: starts fresh members, sends generated steps, and reports a difference
+ * with everything needed to reproduce it. With `shrinkAttempts`, it minimizes the failing steps by
+ * replaying subsets on fresh members until no more steps can be removed.
  */
 
 import { isHealthy, MemberProcess } from "../process/member-process.ts";
@@ -15,16 +15,19 @@ export interface CompareOptions {
   readonly seed: number;
   readonly steps: number;
   readonly watchStreams: number;
-  /** Replays spent on shortening a failure; 0 reports it as it is. */
+  /** Maximum number of replays used to shrink a failure. 0 disables shrinking. */
   readonly shrinkAttempts: number;
-  /** More flags for each server; unequal ones plant a difference. */
+  /** Extra flags for each server. Use different flags to inject a difference. */
   readonly flags?: readonly [readonly string[], readonly string[]];
-  /** Told of each difference in a reply; the run then goes on. Without it the first one ends it. */
+  /**
+   * Called for each mismatched reply, after which the run continues. If omitted, the first mismatch
+   * fails the run.
+   */
   readonly onDifference?: (error: DifferenceError) => void;
   readonly log?: (line: string) => void;
 }
 
-/** Short elections make a fresh member ready sooner; both servers get the same flags. */
+/** Flags for both servers. A short election timeout makes a fresh member ready sooner. */
 const FLAGS: readonly string[] = [
   "--heartbeat-interval",
   "20",
@@ -35,7 +38,7 @@ const FLAGS: readonly string[] = [
 ];
 const SHOWN_STEPS = 12;
 
-/** @throws DifferenceError with seed, step number and the last steps. */
+/** @throws DifferenceError with the seed, the step number and the last steps. */
 export async function compareServers(options: CompareOptions): Promise<RunStatistics> {
   const generator = new StepGenerator({ seed: options.seed, watchStreams: options.watchStreams });
   const done: Step[] = [];
@@ -60,7 +63,10 @@ export async function compareServers(options: CompareOptions): Promise<RunStatis
   }
 }
 
-/** Performs recorded steps on fresh members. @throws DifferenceError when the servers part. */
+/**
+ * Replays recorded steps on fresh members.
+ * @throws DifferenceError if the servers diverge.
+ */
 export function replay(
   options: Pick<CompareOptions, "servers" | "flags">,
   steps: readonly Step[],
@@ -109,7 +115,7 @@ async function onFreshServers(
   }
 }
 
-/** Leaves out ever smaller parts as long as the servers still part. */
+/** Removes progressively smaller runs of steps, as long as the servers still diverge. */
 async function shrink(options: CompareOptions, failing: readonly Step[]): Promise<readonly Step[]> {
   let shortest = failing;
   let attempts = options.shrinkAttempts;

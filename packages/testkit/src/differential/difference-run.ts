@@ -1,7 +1,8 @@
 /**
- * Sends the same steps to two servers and compares every reply. Both start empty; from then on
- * they must stay equal in every revision, field, code and text, except for the list of intended
- * differences, which applies when the first server is the reference and the second is Kvorum.
+ * Sends the same steps to two servers and compares every reply. Both start empty and must then
+ * match in every revision, field, status code and error message. The only exceptions are the
+ * intended differences, which apply when the first server is the reference and the second is
+ * Kvorum.
  */
 
 import { etcdserverpb, type mvccpb } from "@kvorum/proto";
@@ -26,7 +27,7 @@ export interface ComparedServer {
   readonly isKvorum: boolean;
 }
 
-/** Two replies that must be equal and are not. */
+/** Thrown when two replies that must be equal differ. */
 export class DifferenceError extends Error {
   override readonly name = "DifferenceError";
   readonly step: Step | null;
@@ -50,8 +51,9 @@ export interface RunStatistics {
 
 const SETTLE_POLL_MS = 2;
 /**
- * A watcher that starts in the past is looked at every 100 ms. One for which there are no events
- * shows nothing when it has caught up, and a compaction before that would cancel it.
+ * Time allowed for a watcher with a past start revision to catch up. Such watchers are checked
+ * every 100 ms. One with no matching events gives no sign of having caught up, and an earlier
+ * compaction would cancel it.
  */
 const CATCH_UP_MS = 400;
 const ALL_KEYS = Uint8Array.of(0);
@@ -59,7 +61,7 @@ const ALL_KEYS = Uint8Array.of(0);
 interface LiveStream {
   readonly logs: readonly [WatchLog, WatchLog];
   readonly watchers: Map<bigint, WatcherModel>;
-  /** Control responses that both servers owe so far. */
+  /** Number of control responses expected from each server so far. */
   controlsDue: number;
 }
 
@@ -119,9 +121,9 @@ export class DifferenceRun implements World {
   revision = 1;
   compactRevision = -1;
   #leases: bigint[] = [];
-  /** Where the comparison of the histories stands. */
+  /** Number of history events compared so far. */
   #comparedEvents = 0;
-  /** When the last watcher that started in the past must have caught up. */
+  /** The time by which the latest watcher with a past start revision must have caught up. */
   #caughtUpAtMs = 0;
 
   readonly #onDifference: ((error: DifferenceError) => void) | null;
@@ -136,9 +138,9 @@ export class DifferenceRun implements World {
   }
 
   /**
-   * Both servers must be fresh.
-   * @param onDifference - null: the first difference ends the run. Else it is told of replies that
-   * differ and the run goes on, as long as the stores do not part.
+   * Starts a comparison of two fresh servers.
+   * @param onDifference - called for each mismatched reply, after which the run continues unless
+   *   the stores diverge. If null, the first mismatch fails the run.
    */
   static async start(
     a: ComparedServer,
@@ -170,7 +172,7 @@ export class DifferenceRun implements World {
     );
   }
 
-  /** @throws DifferenceError when the servers part. */
+  /** @throws DifferenceError if the servers diverge. */
   async perform(step: Step): Promise<void> {
     this.statistics.steps++;
     switch (step.kind) {
@@ -190,7 +192,7 @@ export class DifferenceRun implements World {
     }
   }
 
-  /** Waits for every due event and compares all of them; call it at the end of a run. */
+  /** Waits for all expected events and compares them. Call this at the end of a run. */
   async settle(): Promise<void> {
     await this.#until(
       () => this.#sides.every((side, i) => this.#takeHistory(side, this.#histories[i]!)),
@@ -209,7 +211,7 @@ export class DifferenceRun implements World {
   // --- calls ---
 
   async #call(step: Step, path: string, request: Uint8Array): Promise<void> {
-    // What a compaction may take away must have been delivered.
+    // Wait until all events that the compaction may remove have been delivered.
     if (step.kind === "call" && step.name === "KV/Compact") {
       await this.settle();
       await delay(this.#caughtUpAtMs - performance.now());
@@ -247,7 +249,10 @@ export class DifferenceRun implements World {
     this.#onDifference(error);
   }
 
-  /** Where the wanted reply leaves something open, checks it and takes it over as wanted. */
+  /**
+   * Validates the fields of `got` for which `wanted` has a placeholder, and replaces the valid ones
+   * with that placeholder.
+   */
   #fillPlaceholders(wanted: Reply, got: Reply): Reply {
     const message = wanted.message === ANY_TEXT && got.message !== "" ? ANY_TEXT : got.message;
     const open = wanted.response as { header?: unknown } | null;
@@ -263,7 +268,7 @@ export class DifferenceRun implements World {
     return { ...got, message, response: { ...got.response, header: ANY_HEADER } };
   }
 
-  /** Follows the state as far as the generator needs it. */
+  /** Tracks the server state that the generator needs. */
   #learn(step: Step & { kind: "call" }, reply: Reply): void {
     if (reply.response === null) return;
     const header = (reply.response as { header?: etcdserverpb.ResponseHeader | null }).header;
@@ -305,7 +310,7 @@ export class DifferenceRun implements World {
       await this.#created(step, stream, request.createRequest);
     } else if (request.cancelRequest !== null) {
       const { watchId } = request.cancelRequest;
-      if (!stream.watchers.has(watchId)) return; // Silence: any answer shows up later.
+      if (!stream.watchers.has(watchId)) return; // No response is expected; a stray one is detected later.
       await this.#controls(step, stream, seen + 1);
       this.#compareControl(step, stream, seen);
       stream.watchers.delete(watchId);
@@ -327,15 +332,15 @@ export class DifferenceRun implements World {
       etcdserverpb.WatchResponse,
     ];
     if (request.startRevision < 0 && this.#appliesIntended) {
-      // Where 3.4 refuses too, for another reason, either reason will do.
+      // If 3.4 also rejects the request, for a different reason, accept either reason.
       if (a.canceled && a.cancelReason === b.cancelReason) return;
       this.#negativeStart(step, b);
       if (a.canceled) return;
     }
     if (request.startRevision < 0 && !a.canceled) {
       if (!this.#appliesIntended) this.#compareControl(step, stream, at);
-      // 3.4 gives such a watcher an id and undocumented history: the stream starts anew, so that
-      // later ids stay equal.
+      // etcd 3.4 assigns such a watcher an ID and sends undocumented history. Reopen the stream, so
+      // that later IDs match on both servers.
       for (const log of stream.logs) log.cancel();
       this.#streams.delete(step.stream);
       return;
@@ -361,7 +366,9 @@ export class DifferenceRun implements World {
     }
   }
 
-  /** 3.4 serves what 3.7 refuses. */
+  /**
+   * Checks that Kvorum rejects a negative start revision, which etcd 3.4 accepts and 3.7 rejects.
+   */
   #negativeStart(step: Step & { kind: "watch" }, b: etcdserverpb.WatchResponse): void {
     const isRefused =
       b.created &&
@@ -447,7 +454,7 @@ export class DifferenceRun implements World {
           identity: this.#sides[i]!.identity,
           label: this.#sides[i]!.server.label,
           withPrevious: watcher.request.prevKv,
-          // What was before may be compacted; where it is given it must be right.
+          // The previous value may have been compacted, but must be correct if present.
           previousMayBeMissing: watcher.startRevision,
         });
         watcher.comparedCounts[i] = dueOf[i]!.length;
@@ -460,7 +467,7 @@ export class DifferenceRun implements World {
     options: {
       got: readonly mvccpb.Event[];
       due: readonly mvccpb.Event[];
-      /** So many of both were equal before. */
+      /** Number of leading events that have already been compared. */
       comparedCount: number;
       identity: Identity;
       label: string;
@@ -501,7 +508,10 @@ export class DifferenceRun implements World {
     }
   }
 
-  /** Moves what the watcher over all keys got into the history. @returns whether it is complete. */
+  /**
+   * Moves the events received by the all-keys watcher into `history`.
+   * @returns whether the history has reached the current revision.
+   */
   #takeHistory(side: Side, history: EventHistory): boolean {
     const events = side.allEvents.events(0n);
     history.events.push(...events.splice(0));

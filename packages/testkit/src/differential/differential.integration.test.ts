@@ -1,7 +1,7 @@
 /**
- * Kvorum against the etcd that Debian packages: the same requests, the same answers. The
- * comparison itself is proved first, on the reference alone: two equal servers must show no
- * difference, two that differ in one flag must.
+ * Checks that Kvorum and Debian's etcd return the same responses to the same requests. The
+ * comparison itself is validated first, using only the reference: two identical servers must show
+ * no difference, and two that differ in one flag must show one.
  */
 
 import assert from "node:assert/strict";
@@ -47,10 +47,11 @@ test("a difference in one limit is found and reported with its seed", {
   });
 });
 
-// Both servers mostly wait for disks and for watchers that catch up: the runs do so together.
-describe("kvorum answers as the reference does", { concurrency: true, skip: skipBoth }, () => {
+// Run the seeds concurrently, because each run mostly waits for the disk and for watchers to catch
+// up.
+describe("Kvorum's responses match the reference", { concurrency: true, skip: skipBoth }, () => {
   for (const seed of [1, 2, 3]) {
-    test(`2000 requests of seed ${seed}`, async () => {
+    test(`2000 requests with seed ${seed}`, async () => {
       const statistics = await compareServers({
         servers: [reference!, kvorum!],
         seed,

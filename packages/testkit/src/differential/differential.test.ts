@@ -22,7 +22,7 @@ function rangeText(step: Step, response: Init<etcdserverpb.RangeResponse>, ids =
   return replyText(decodeReply(step, { status: 0, message: "", body }), ids);
 }
 
-test("StepGenerator gives the same steps for the same seed and world", () => {
+test("StepGenerator produces the same steps for the same seed and server state", () => {
   const environment: World = {
     revision: 40,
     compactRevision: 7,
@@ -43,7 +43,7 @@ test("StepGenerator gives the same steps for the same seed and world", () => {
   }
 });
 
-test("replyText() sees every field, and the ids only as right or wrong", () => {
+test("replyText() includes every field, and normalizes the expected cluster and member IDs", () => {
   const step = rangeStep({ key: bytes("a") });
   const response = {
     header: { clusterId: 5n, memberId: 6n, revision: 9, raftTerm: 2 },
@@ -66,7 +66,7 @@ test("replyText() sees every field, and the ids only as right or wrong", () => {
   for (const change of changes) assert.notEqual(rangeText(step, change), text);
 });
 
-test("decodeReply() makes ties of a sort equal, but not the order of unequal keys", () => {
+test("decodeReply() normalizes the order of sort ties only", () => {
   const step = rangeStep({ key: bytes("a"), rangeEnd: bytes("z"), sortTarget: 1, limit: 3 });
   const kv = (key: string, version: number): object => ({ key: bytes(key), version });
   const text = (kvs: object[], more: boolean): string => rangeText(step, { kvs, more, count: 9 });
@@ -74,7 +74,7 @@ test("decodeReply() makes ties of a sort equal, but not the order of unequal key
   assert.equal(text([kv("b", 1), kv("a", 1), kv("c", 2)], false), same);
   assert.notEqual(text([kv("c", 2), kv("b", 1), kv("a", 1)], false), same);
   assert.notEqual(text([kv("a", 1), kv("x", 1), kv("c", 2)], false), same);
-  // Where the limit cuts through ties, only the number of them counts.
+  // If the limit cuts through a group of ties, only the number of tied keys is compared.
   const cut = text([kv("a", 1), kv("b", 2), kv("c", 2)], true);
   assert.equal(text([kv("a", 1), kv("q", 2), kv("r", 2)], true), cut);
   assert.notEqual(text([kv("a", 1), kv("q", 2), kv("r", 3)], true), cut);
@@ -82,7 +82,7 @@ test("decodeReply() makes ties of a sort equal, but not the order of unequal key
 
 const fresh = { revision: 9, compactRevision: 4 };
 
-test("expectedFromKvorum() refuses unknown sort orders and strips leases of keys_only", () => {
+test("expectedFromKvorum() rejects unknown sort orders and strips leases from keys_only responses", () => {
   const ok = { status: 0, message: "", response: etcdserverpb.createRangeResponse() };
   const context = { ...fresh, got: ok };
   const invalid = expectedFromKvorum(rangeStep({ key: bytes("a"), sortOrder: 9 }), ok, context);
@@ -103,7 +103,7 @@ test("expectedFromKvorum() refuses unknown sort orders and strips leases of keys
   assert.equal(stripped(4), 7n);
 });
 
-test("expectedFromKvorum() takes a range's error in a transaction only where a range has it", () => {
+test("expectedFromKvorum() accepts a range error in a transaction only if a range would cause it", () => {
   const keyNotFound = { status: 3, message: "etcdserver: key not found", response: null };
   const compacted = {
     status: 11,
@@ -123,7 +123,7 @@ test("expectedFromKvorum() takes a range's error in a transaction only where a r
   assert.equal(owed(0), keyNotFound.message);
 });
 
-test("inInterval() reads ends as etcd does", () => {
+test("inInterval() interprets range ends like etcd", () => {
   const cases: [string, string, string, boolean][] = [
     ["a", "a", "", true],
     ["b", "a", "", false],
@@ -138,7 +138,7 @@ test("inInterval() reads ends as etcd does", () => {
   }
 });
 
-test("WatcherModel is due events by key, revision and filter, in order", () => {
+test("WatcherModel selects expected events by key, revision and filter, in order", () => {
   const history = new EventHistory();
   const add = (key: string, modRevision: number, type: number): void => {
     const kv = {

@@ -1,8 +1,8 @@
 /**
- * Where Kvorum, which behaves like etcd 3.7.1, must differ from the etcd 3.4.23 that Debian
- * packages. Each entry says why, recognises its case from the request and 3.4's reply, and turns
- * that reply into the one that Kvorum owes: everything else of the reply is still compared.
- * Nothing is ignored, so an entry that no longer fits shows up as a difference.
+ * The intended differences between Kvorum, which behaves like etcd 3.7.1, and Debian's etcd 3.4.23.
+ * Each entry gives a reason, recognizes its case from the request and 3.4's reply, and transforms
+ * that reply into the one expected from Kvorum. The rest of the reply is still compared. Nothing is
+ * ignored, so an outdated entry shows up as a difference.
  */
 
 import { errorTable, etcdserverpb } from "@kvorum/proto";
@@ -13,8 +13,9 @@ export interface IntendedDifference {
   readonly id: string;
   readonly reason: string;
   /**
-   * The reply that Kvorum owes, or null when this difference does not apply.
-   * @param context - the store's state, and Kvorum's own reply where several would be right.
+   * Returns the reply expected from Kvorum, or null if this difference does not apply.
+   * @param context - the store's state, and Kvorum's actual reply for cases with several valid
+   *   replies.
    */
   expected(step: Step, reply: Reply, context: DifferenceContext): Reply | null;
 }
@@ -25,17 +26,18 @@ export interface DifferenceContext {
   readonly got: Reply;
 }
 
-/** Differences of watch streams, which the comparison asks for by name. */
+/** Intended differences on watch streams. The comparison refers to them by name. */
 export const watchDifferences = {
   /**
-   * A create request with a negative start revision: 3.4.38, 3.5.24, 3.6.6 and later refuse it
-   * with created, canceled, watch id -1 and the compacted text; earlier releases serve it as
-   * history from the beginning or cancel it by compaction.
+   * The cancel reason for a create request with a negative start revision. etcd 3.4.38, 3.5.24,
+   * 3.6.6 and later reject the request with `created`, `canceled`, watch ID -1 and the "compacted"
+   * error message. Earlier releases replay the history from the beginning, or cancel the watch as
+   * compacted.
    */
   negativeStartRevision: errorTable.Compacted.text,
   /**
-   * A tombstone exactly at the compaction revision: kept, and delivered to a watcher that starts
-   * there, since 3.4.34, 3.5.16 and 3.6; dropped before.
+   * Since etcd 3.4.34, 3.5.16 and 3.6, a tombstone at the compact revision is kept and delivered to
+   * a watcher that starts at that revision. Earlier releases drop it.
    */
   keepsTombstoneAtCompactRevision: true,
 } as const;
@@ -150,13 +152,15 @@ export const intendedDifferences: readonly IntendedDifference[] = [
   },
 ];
 
-/** Stands for a header that must be there, complete and current; see matchesReply(). */
+/**
+ * Placeholder for a header that must be present, complete and current. DifferenceRun validates it.
+ */
 export const ANY_HEADER: { readonly placeholder: "current header" } = {
   placeholder: "current header",
 };
 export const ANY_TEXT = "\0any text";
 
-/** The reply that is expected from Kvorum where the reference gave `reply`. */
+/** Returns the reply expected from Kvorum, given the reference's `reply`. */
 export function expectedFromKvorum(
   step: Step,
   reply: Reply,

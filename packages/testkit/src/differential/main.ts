@@ -1,9 +1,11 @@
 /**
- * Longer comparisons from the command line:
+ * Runs longer comparisons from the command line:
+ *
  *   node packages/testkit/dist/differential/main.js [--seeds N] [--seed N] [--steps N]
  *     [--watch-streams N] [--shrink ATTEMPTS] [--first etcd|kvorum] [--second kvorum|etcd]
  *     [--all]
- * With --all a reply that differs is printed and the run goes on.
+ *
+ * With --all, each mismatched reply is printed and the run continues.
  */
 
 import { parseArgs } from "node:util";

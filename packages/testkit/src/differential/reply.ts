@@ -1,7 +1,6 @@
 /**
- * Replies in a form in which two servers can be compared: decoded fields, with the identities of
- * cluster and member replaced by their names, and with those orders made equal that no server
- * promises (ties of a sort, lists of leases).
+ * Normalizes replies so that two servers can be compared. Fields are decoded, cluster and member
+ * IDs are replaced with labels, and unspecified orders (sort ties, lease lists) are made canonical.
  */
 
 import { compareBytes } from "@kvorum/base";
@@ -12,17 +11,17 @@ import type { Step } from "./step.ts";
 export interface Reply {
   status: number;
   message: string;
-  /** The decoded message; null when there was none. */
+  /** The decoded response, or null if there was none. */
   response: object | null;
 }
 
-/** The ids that a server's headers must carry. */
+/** The IDs that a server's response headers must contain. */
 export interface Identity {
   readonly clusterId: bigint;
   readonly memberId: bigint;
 }
 
-/** Largest believable loss of TTL between a grant and a question, for long leases. */
+/** Largest plausible decrease in a long lease's TTL between its grant and a TTL query. */
 const TTL_SLACK_SECONDS = 600;
 
 export function decodeReply(step: Step, reply: RawReply): Reply {
@@ -66,12 +65,12 @@ export function visitRanges(
   }
 }
 
-/** The comparable text of a reply; equal texts are equal replies. */
+/** Formats a reply for comparison. Two replies are equal if their strings are equal. */
 export function replyText(reply: Reply, identity: Identity): string {
   return `${reply.status} ${reply.message} ${messageText(reply.response, identity)}`;
 }
 
-/** A message as text, every field included. */
+/** Formats a message as a string that includes every field. */
 export function messageText(message: unknown, identity: Identity): string {
   return JSON.stringify(message, (name, value: unknown) => {
     if (value instanceof Uint8Array) {
@@ -89,8 +88,8 @@ export function messageText(message: unknown, identity: Identity): string {
 }
 
 /**
- * etcd sorts with an unstable algorithm: among equal sort keys any order is right, and where a
- * limit cuts through equal ones, any of them may have been kept.
+ * Normalizes sort ties. etcd's sort is unstable, so ties can appear in any order, and a limit that
+ * cuts through a group of ties can keep any of them.
  */
 function orderTies(request: etcdserverpb.RangeRequest, response: etcdserverpb.RangeResponse): void {
   const { sortTarget } = request;
@@ -107,7 +106,7 @@ function orderTies(request: etcdserverpb.RangeRequest, response: etcdserverpb.Ra
     let end = start + 1;
     while (end < kvs.length && isTie(kvs[start]!, kvs[end]!)) end++;
     if (end === kvs.length && response.more) {
-      // Which of the equal ones fell to the limit is open: only their number counts.
+      // It is unspecified which ties the limit cut off, so compare only their number.
       for (let i = start; i < end; i++) {
         const { version, createRevision, modRevision, value } = kvs[start]!;
         kvs[i] = {

@@ -1,7 +1,7 @@
 /**
- * Scripts for what random requests rarely reach: long histories, fragments, leases that end by
- * themselves, half-closed streams. Each runs on both servers; what they showed must be equal. Ids,
- * times and whatever else may differ is left out of a transcript by the script itself.
+ * Scripted scenarios that random requests rarely reach: long histories, fragments, lease expiry and
+ * half-closed streams. Each script runs on both servers, and the transcripts must be equal. Scripts
+ * omit IDs, times and anything else that may legitimately differ.
  */
 
 import assert from "node:assert/strict";
@@ -87,7 +87,7 @@ async function onServer(command: NonNullable<typeof kvorum>, script: Script): Pr
   return await script(client);
 }
 
-/** Runs the script on the reference and on Kvorum. */
+/** Runs the script on the reference and on Kvorum, and asserts that the transcripts are equal. */
 async function same(script: Script): Promise<void> {
   const [wanted, got] = [await onServer(reference!, script), await onServer(kvorum!, script)];
   assert.ok(wanted.length > 0);
@@ -100,31 +100,34 @@ function put(client: RawClient, key: string, value: string | Uint8Array, lease =
   return client.invoke<etcdserverpb.PutResponse>("KV/Put", request);
 }
 
-test("a history of 2500 revisions comes in batches of whole revisions", { skip: skipBoth }, () =>
-  same(async (client) => {
-    for (let i = 0; i < 2500; i += 50) {
-      await Promise.all(Array.from({ length: 50 }, () => put(client, "long", "x")));
-    }
-    const watch = new WatchTranscript(client);
-    watch.send({ createRequest: { key: utf8ToBytes("long"), startRevision: 1 } });
-    await watch.until(() => watch.eventsCount() >= 2500);
-    const batches = watch.responses.filter((response) => response.events.length > 0);
-    return batches.map((response) => [
-      response.events.length,
-      response.header?.revision,
-      response.events[0]?.kv?.modRevision,
-    ]);
-  }),
+test(
+  "a history of 2500 revisions is delivered in batches of whole revisions",
+  { skip: skipBoth },
+  () =>
+    same(async (client) => {
+      for (let i = 0; i < 2500; i += 50) {
+        await Promise.all(Array.from({ length: 50 }, () => put(client, "long", "x")));
+      }
+      const watch = new WatchTranscript(client);
+      watch.send({ createRequest: { key: utf8ToBytes("long"), startRevision: 1 } });
+      await watch.until(() => watch.eventsCount() >= 2500);
+      const batches = watch.responses.filter((response) => response.events.length > 0);
+      return batches.map((response) => [
+        response.events.length,
+        response.header?.revision,
+        response.events[0]?.kv?.modRevision,
+      ]);
+    }),
 );
 
 test(
-  "a large revision is cut into fragments where the watcher allows it",
+  "a large revision is fragmented if the watcher allows it",
   {
     skip: skipBoth,
   },
   () =>
     same(async (client) => {
-      // Two values of 700 kB and the two before them: more than one message may hold.
+      // Two 700 kB values plus their previous values exceed the message size limit.
       const writeBoth = async (byte: number): Promise<void> => {
         const value = new Uint8Array(700_000).fill(byte);
         await client.invoke("KV/Txn", {
@@ -156,7 +159,7 @@ test(
     }),
 );
 
-test("a lease that ends deletes its keys in one revision", { skip: skipBoth }, () =>
+test("an expired lease's keys are deleted in one revision", { skip: skipBoth }, () =>
   same(async (client) => {
     const watch = new WatchTranscript(client);
     watch.send({
@@ -192,18 +195,21 @@ test("a lease that ends deletes its keys in one revision", { skip: skipBoth }, (
   }),
 );
 
-test("a half-closed watch stream goes on, and a canceled one is silent", { skip: skipBoth }, () =>
-  same(async (client) => {
-    const watch = new WatchTranscript(client);
-    watch.send({ createRequest: { key: utf8ToBytes("h") } });
-    watch.halfClose();
-    await watch.until(() => watch.responses.length === 1);
-    await put(client, "h", "1");
-    await watch.until(() => watch.eventsCount() === 1);
-    watch.cancel();
-    await put(client, "h", "2");
-    return [watch.eventsCount(), watch.ended];
-  }),
+test(
+  "a half-closed watch stream keeps delivering events, and a canceled one does not",
+  { skip: skipBoth },
+  () =>
+    same(async (client) => {
+      const watch = new WatchTranscript(client);
+      watch.send({ createRequest: { key: utf8ToBytes("h") } });
+      watch.halfClose();
+      await watch.until(() => watch.responses.length === 1);
+      await put(client, "h", "1");
+      await watch.until(() => watch.eventsCount() === 1);
+      watch.cancel();
+      await put(client, "h", "2");
+      return [watch.eventsCount(), watch.ended];
+    }),
 );
 
 test("many watchers on one stream get every event once", { skip: skipBoth }, () =>
@@ -225,7 +231,9 @@ test("many watchers on one stream get every event once", { skip: skipBoth }, () 
   }),
 );
 
-test("kvorum behaves as 3.7 where the reference cannot show it", { skip: skipKvorum }, async () => {
+test("Kvorum behaves like etcd 3.7 in cases that the reference cannot cover", {
+  skip: skipKvorum,
+}, async () => {
   const transcript = await onServer(kvorum!, async (client) => {
     const seen: unknown[] = [];
     const call = async (name: string, request: Uint8Array): Promise<void> => {

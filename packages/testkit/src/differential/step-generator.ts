@@ -1,41 +1,46 @@
 /**
- * Seeded requests, valid and invalid, for KV, transactions, leases and watches. The generator sees
- * what the servers have answered only through `World`, so a seed gives the same steps as long as
- * the first server behaves the same.
+ * Generates seeded valid and invalid requests for KV, transactions, leases and watches. The
+ * generator sees server state only through `World`, so a seed yields the same steps as long as the
+ * first server behaves the same.
  *
- * Keys come from a small pool, so that requests meet; lease ids are chosen here, so that they are
- * the same on both servers. What a comparison cannot decide is not generated: leases short enough
- * to end by themselves, server-chosen lease ids, invalid sort orders in transactions that write
- * (etcd 3.4 would execute what 3.6 refuses, and the stores would part), invalid sort targets
- * (etcd 3.4 panics).
+ * Keys come from a small pool, so that requests interact. Lease IDs are chosen here, so that they
+ * match on both servers. Cases that cannot be compared are not generated:
+ * - leases short enough to expire during the run
+ * - server-assigned lease IDs
+ * - invalid sort orders in write transactions (etcd 3.4 executes what 3.6 rejects, so the stores
+ *   would diverge)
+ * - invalid sort targets (etcd 3.4 panics)
  */
 
 import { concatBytes, EMPTY_BYTES, SeededRandom } from "@kvorum/base";
 import { etcdserverpb, type Init, Writer } from "@kvorum/proto";
 import type { Step } from "./step.ts";
 
-/** What the generator may know about the servers' state. */
+/** The server state that is visible to the generator. */
 export interface World {
   readonly revision: number;
   /** -1 before the first compaction. */
   readonly compactRevision: number;
   readonly leases: readonly bigint[];
-  /** Watch ids in use on a stream. */
+  /** Returns the watch IDs in use on a stream. */
   watchIds(stream: number): readonly bigint[];
-  /** Whether a progress request on the stream must be answered by both servers. */
+  /** Whether both servers must respond to a progress request on the stream. */
   canAskProgress(stream: number): boolean;
 }
 
 export interface GeneratorOptions {
   readonly seed: number;
-  /** Watch streams in use; 0 generates no watches. */
+  /** Number of watch streams to use. 0 disables watches. */
   readonly watchStreams: number;
 }
 
 const MAX_WATCHERS_PER_STREAM = 6;
 const LONG_TTLS_SECONDS = [3600, 86_400, 1_000_000, 9_000_000_000];
 const REFUSED_TTLS_SECONDS = [9_000_000_001, 2 ** 53 - 1];
-/** Below the servers' minimum: granted as the minimum, so the lease is revoked at once. */
+/**
+ * TTLs below the servers' minimum. They are raised to the minimum, so these leases are revoked
+ * immediately.
+ */
 const SHORT_TTLS_SECONDS = [0, 1, -5, -(2 ** 40)];
 const LEASE_IDS = [
   1n,
@@ -97,7 +102,10 @@ export class StepGenerator {
     return this.#random.chance(1, 100) ? EMPTY_BYTES : this.#random.pick(this.#keys);
   }
 
-  /** A key and an end: one key, an interval, a prefix, all that follows, everything, nothing. */
+  /**
+   * Returns a random key range: a single key, an interval, a prefix, an open-ended range, all keys
+   * or an empty range.
+   */
   #interval(): { key: Uint8Array; rangeEnd: Uint8Array } {
     const key = this.#key();
     const random = this.#random;
@@ -135,7 +143,7 @@ export class StepGenerator {
     }
   }
 
-  /** A revision around those that are readable; 0 is "now". */
+  /** Returns a revision in or near the readable range. 0 means the current revision. */
   #revision(environment: World): number {
     const random = this.#random;
     switch (random.below(12)) {
@@ -271,7 +279,7 @@ export class StepGenerator {
       case 8:
       case 9:
       case 10:
-        // A revision in a writing transaction fails all of it: rarely.
+        // Rarely set a revision, because in a write transaction it can fail the whole transaction.
         return {
           requestRange: {
             ...this.#range(environment, true),
@@ -283,7 +291,7 @@ export class StepGenerator {
     }
   }
 
-  /** Ranges of one key each: many operations that cannot clash. */
+  /** Returns `count` single-key ranges, which cannot conflict with each other. */
   #many(count: number): OpInit[] {
     return Array.from({ length: count }, () => ({
       requestRange: { key: this.#random.pick(this.#keys) },
@@ -293,7 +301,7 @@ export class StepGenerator {
   #compare(environment: World): CompareInit {
     const random = this.#random;
     const target = random.below(5);
-    // Now and then the operand does not fit the target, or is absent.
+    // Occasionally use an operand that does not match the target, or none at all.
     const operand = random.chance(1, 10) ? random.below(6) : target;
     const near = BigInt(Math.max(0, environment.revision - random.below(20)));
     const operands: CompareInit[] = [
@@ -364,21 +372,22 @@ export class StepGenerator {
     if (random.chance(1, 4)) {
       return call("Maintenance/Alarm", etcdserverpb.encodeAlarmRequest({}));
     }
-    // 3.4 keeps no hashes of compactions and refuses the compaction revision itself. Negative
-    // revisions are left out: etcd's answer to them, the hash of nothing, helps nobody.
+    // etcd 3.4 does not store compaction hashes and rejects the compact revision itself. Skip
+    // negative revisions too: etcd returns the hash of no data for them, which is not useful.
     const wanted = random.chance(1, 2) ? 0 : this.#revision(environment);
     const revision = wanted <= environment.compactRevision ? 0 : Math.max(0, wanted);
     return call("Maintenance/HashKV", etcdserverpb.encodeHashKVRequest({ revision }));
   }
 
-  /** Extremes, damage and nonsense. */
+  /** Returns a request with extreme values, or a malformed or invalid one. */
   #odd(): Step {
     const random = this.#random;
     const key = random.pick(this.#keys);
     switch (random.below(8)) {
       case 0:
       case 1: {
-        // revision, limit, or a filter at the ends of int64, which no counter can hold.
+        // Set the revision, the limit or a filter to an extreme int64 value that no counter can
+        // hold.
         const field = random.pick([3, 4, 10, 11, 12, 13]);
         const extreme = random.pick([
           2n ** 63n - 1n,
@@ -463,7 +472,7 @@ function call(name: string, request: Uint8Array): Step {
   return { kind: "call", name, request };
 }
 
-/** About thirty keys with shared prefixes and the bytes at the ends of the range. */
+/** Returns about thirty keys, with shared prefixes and the boundary bytes 0x00 and 0xff. */
 function makeKeys(random: SeededRandom): Uint8Array[] {
   const texts = [
     "a",

@@ -1,6 +1,6 @@
 /**
- * One step of a comparison: something that is sent to both servers. Steps carry the encoded
- * request, so a recorded list can be replayed, shortened and printed without its generator.
+ * One step of a comparison: a request that is sent to both servers. Steps contain the encoded
+ * request, so a recorded list can be replayed, shrunk and printed without its generator.
  */
 
 import { bytesToHex } from "@kvorum/base";
@@ -9,18 +9,18 @@ import { plainText } from "../history/operation-text.ts";
 import { etcdMethod } from "../raw/client.ts";
 
 export type Step =
-  /** A unary call; `name` as in `KV/Put`. */
+  /** A unary call. `name` is a method name such as `KV/Put`. */
   | { readonly kind: "call"; readonly name: string; readonly request: Uint8Array }
-  /** A unary call whose bytes are no message of its type: only the status code is compared. */
+  /** A unary call with an undecodable request. Only the status code is compared. */
   | { readonly kind: "malformed"; readonly name: string; readonly request: Uint8Array }
-  /** A call to a path that no server has. */
+  /** A call to a method path that neither server implements. */
   | { readonly kind: "unknown-path"; readonly path: string }
-  /** One message on watch stream `stream`, opened when first used. */
+  /** One message on watch stream number `stream`, which is opened on first use. */
   | { readonly kind: "watch"; readonly stream: number; readonly request: Uint8Array }
   /** One message on the lease keep-alive stream. */
   | { readonly kind: "keep-alive"; readonly request: Uint8Array };
 
-/** One line that says what the step sends; enough to repeat it by hand. */
+/** Describes a step in one line, with enough detail to reproduce it manually. */
 export function describeStep(step: Step): string {
   switch (step.kind) {
     case "call": {

@@ -1,7 +1,7 @@
 /**
- * One watch stream of one server as received: control responses (created, canceled, progress) in
- * order, and the events of each watcher. Checks on the way what must hold in every response by
- * itself: whole revisions, ascending order, a header that is not behind its events.
+ * Records one server's watch stream: the control responses (created, canceled, progress) in order,
+ * and each watcher's events. Also checks the invariants of each response: whole revisions,
+ * ascending order, and a header revision no lower than that of its events.
  */
 
 import { etcdserverpb, type mvccpb } from "@kvorum/proto";
@@ -10,10 +10,10 @@ import type { RawClient, RawStream } from "../raw/client.ts";
 export class WatchLog {
   readonly controls: etcdserverpb.WatchResponse[] = [];
   readonly eventsOf = new Map<bigint, mvccpb.Event[]>();
-  /** The first thing that must never happen; null as long as all is well. */
+  /** The first invariant violation, or null if there has been none. */
   violation: string | null = null;
   readonly #stream: RawStream;
-  /** Last revision delivered to a watcher and whether more pieces of it may follow. */
+  /** The last revision delivered to each watcher, and whether more fragments of it may follow. */
   readonly #last = new Map<bigint, { revision: number; isFragment: boolean }>();
 
   constructor(client: RawClient) {
@@ -43,7 +43,7 @@ export class WatchLog {
     return events;
   }
 
-  /** Forgets a watcher, so that its id can start anew. */
+  /** Clears a watcher's state, so that its ID can be reused. */
   forget(watchId: bigint): void {
     this.eventsOf.delete(watchId);
     this.#last.delete(watchId);

@@ -1,8 +1,8 @@
 /**
- * What watchers must have seen. The history of all events comes from a watcher over every key; a
- * watcher's due events follow from it by key range, start revision and filters. Waiting for exactly
- * these makes a comparison of streams deterministic, and an event that never comes is found even
- * when both servers lose it.
+ * Computes the events that each watcher must receive. A watcher on all keys provides the full
+ * history, which is filtered by each watcher's key range, start revision and filters. Waiting for
+ * exactly these events makes stream comparisons deterministic, and detects a missing event even if
+ * both servers lose it.
  */
 
 import { compareBytes } from "@kvorum/base";
@@ -14,23 +14,26 @@ const DELETE = 1;
 export class EventHistory {
   readonly events: mvccpb.Event[] = [];
 
-  /** Revision of the last event; 1 before the first. */
+  /** The revision of the last event, or 1 if there are no events. */
   get lastRevision(): number {
     return this.events.at(-1)?.kv?.modRevision ?? 1;
   }
 }
 
-/** One watcher that both servers run. */
+/** A model of one watcher that exists on both servers. */
 export class WatcherModel {
   readonly watchId: bigint;
   readonly request: etcdserverpb.WatchCreateRequest;
-  /** First revision whose events it gets. */
+  /** The first revision whose events the watcher receives. */
   readonly startRevision: number;
-  /** Ended by compaction; the id stays in use until it is canceled. */
+  /** Whether a compaction stopped the watch. Its ID stays in use until the client cancels it. */
   isCompacted = false;
-  /** Tombstones at this revision may be gone for a watcher that starts there. */
+  /**
+   * The compact revision when the watch was created. A watcher that starts at this revision may
+   * miss its tombstones.
+   */
   readonly compactRevisionAtStart: number;
-  /** How many events of each server were found to be the due ones. */
+  /** Number of events from each server that have been verified. */
   readonly comparedCounts: [number, number] = [0, 0];
   #cursor = 0;
   readonly #due: mvccpb.Event[] = [];
@@ -47,7 +50,7 @@ export class WatcherModel {
     this.compactRevisionAtStart = options.compactRevision;
   }
 
-  /** All events that are due by the end of the history. */
+  /** Returns all events in `history` that this watcher must receive. */
   due(history: EventHistory): readonly mvccpb.Event[] {
     for (; this.#cursor < history.events.length; this.#cursor++) {
       const event = history.events[this.#cursor]!;
@@ -56,7 +59,7 @@ export class WatcherModel {
     return this.#due;
   }
 
-  /** The due events of a server that drops tombstones at the compaction revision. */
+  /** Returns the expected events for a server that drops tombstones at the compact revision. */
   dueWithoutTombstones(history: EventHistory): readonly mvccpb.Event[] {
     return this.due(history).filter(
       (event) => event.type !== DELETE || event.kv!.modRevision !== this.compactRevisionAtStart,

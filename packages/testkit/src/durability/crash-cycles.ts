@@ -1,7 +1,7 @@
 /**
- * Kill, restart, check, again and again: one member under a mixed load of writes, reads, a watcher,
- * compactions and defragmentations gets SIGKILL at a random moment; after each restart everything
- * that was promised must hold. See ledger.ts for the promises.
+ * Repeatedly kills, restarts and checks a single member. The member receives SIGKILL at a random
+ * moment under a mixed load of writes, reads, a watcher, compactions and defragmentations. After
+ * each restart, all guarantees in ledger.ts must hold.
  */
 
 import { bytesToLatin1, SeededRandom } from "@kvorum/base";
@@ -19,10 +19,10 @@ export interface CrashCyclesOptions {
   readonly command: ServerCommand;
   readonly seed: number;
   readonly cycles: number;
-  /** Concurrent writers. */
+  /** Number of concurrent writers. */
   readonly writers: number;
   readonly flags?: readonly string[];
-  /** Called while the member is dead; tests of the test plant damage here. */
+  /** Called while the member is down. The harness's self-tests use it to inject corruption. */
   readonly beforeRestart?: (member: MemberProcess, cycle: number) => void;
   readonly log?: (line: string) => void;
 }
@@ -33,11 +33,11 @@ export interface CrashCyclesResult {
   readonly sent: number;
   readonly revision: number;
   readonly compactions: number;
-  /** Longest and average time from spawn to healthy. */
+  /** Maximum and mean time from spawn until the member is healthy. */
   readonly startMs: { readonly max: number; readonly mean: number };
 }
 
-/** Short elections, and snapshots often enough that restarts meet them. */
+/** Use a short election timeout, and snapshot often enough that restarts load snapshots. */
 const FLAGS: readonly string[] = [
   "--heartbeat-interval",
   "10",
@@ -49,7 +49,7 @@ const FLAGS: readonly string[] = [
 const ALL_KEYS = Uint8Array.of(0);
 const LEASE_TTL_SECONDS = 1_000_000;
 
-/** @throws DurabilityError with seed and cycle. */
+/** @throws DurabilityError naming the seed and the cycle. */
 export async function runCrashCycles(options: CrashCyclesOptions): Promise<CrashCyclesResult> {
   const random = new SeededRandom(options.seed);
   const ledger = new Ledger();
@@ -94,7 +94,7 @@ export async function runCrashCycles(options: CrashCyclesOptions): Promise<Crash
   };
 }
 
-/** The load of one life of the member, up to its death. */
+/** Generates the load for one cycle, until the member is killed. */
 class CrashLoad {
   readonly #member: MemberProcess;
   readonly #random: SeededRandom;
@@ -177,7 +177,7 @@ class CrashLoad {
     }
   }
 
-  /** Linearizable reads: what they return must survive the crash. */
+  /** Issues linearizable reads. The values that they return must survive the crash. */
   async #read(client: RawClient): Promise<void> {
     const method = etcdMethod("KV/Range");
     while (this.#running) {
@@ -195,7 +195,7 @@ class CrashLoad {
     }
   }
 
-  /** Events seen live: they must survive the crash too. */
+  /** Watches all keys. The events that are delivered must survive the crash. */
   #watch(client: RawClient): void {
     const stream = client.stream("/etcdserverpb.Watch/Watch", {
       onMessage: (message) => {

@@ -1,7 +1,7 @@
 /**
- * Crash and damage tests of one member. The server under test is Kvorum; KVORUM_TEST_SERVER=reference
- * proves the tests on etcd. KVORUM_CRASH_CYCLES sets the number of kills (default 200, the figure of
- * each commit), which two members with seeds of their own share.
+ * Crash and corruption tests for a single member. They run on Kvorum; KVORUM_TEST_SERVER=reference
+ * validates the tests against etcd. KVORUM_CRASH_CYCLES sets the number of kills (default 200, as
+ * run for each commit), split between two members with different seeds.
  */
 
 import assert from "node:assert/strict";
@@ -18,7 +18,7 @@ const server = serverUnderTest();
 const skip = typeof server === "string" ? server : false;
 const cycles = Number(process.env["KVORUM_CRASH_CYCLES"] ?? "200");
 
-test(`a member keeps every promise over ${cycles} kills under load`, { skip }, async () => {
+test(`a member upholds all guarantees over ${cycles} kills under load`, { skip }, async () => {
   assert.ok(typeof server !== "string");
   const lane = (seed: number, share: number) =>
     runCrashCycles({ command: server, seed, cycles: share, writers: 16 });
@@ -34,7 +34,7 @@ test(`a member keeps every promise over ${cycles} kills under load`, { skip }, a
   assert.ok(acknowledged > 10 * cycles);
 });
 
-test("a member that lost a cycle's writes is found out", { skip }, async () => {
+test("the harness detects a member that lost a cycle's writes", { skip }, async () => {
   assert.ok(typeof server !== "string");
   using backup = TemporaryDirectory.create({ name: "stale" });
   const stale = join(backup.path, "data");
@@ -60,10 +60,10 @@ test("a member that lost a cycle's writes is found out", { skip }, async () => {
   });
 });
 
-test("a damaged log is repaired or refused, never served", { skip }, async () => {
+test("a corrupt WAL is repaired or rejected, never served", { skip }, async () => {
   assert.ok(typeof server !== "string");
-  // etcd loses acknowledged writes when a flipped bit makes a length field point beyond the file:
-  // it takes that for a torn tail. So only its handling of real torn tails can be asked for.
+  // etcd loses acknowledged writes if a bit flip makes a length field point past the end of the
+  // file, because it treats that as a torn tail. So test etcd only with real torn tails.
   const flippedCases = server.isKvorum ? 20 : 0;
   const result = await runWalDamage({
     command: server,

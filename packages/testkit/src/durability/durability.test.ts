@@ -7,7 +7,7 @@ import { DurabilityError, Ledger, type RevisionEvents } from "./ledger.ts";
 import { makeOperation, type Operation, operationOf } from "./operation.ts";
 import { walkFrames } from "./wal-file.ts";
 
-/** A ledger of operations 0..count-1, all acknowledged in order, and the history that fits. */
+/** Builds a ledger of operations 0..count-1, sent in order, and the matching history. */
 function story(count: number): {
   ledger: Ledger;
   history: RevisionEvents[];
@@ -32,16 +32,16 @@ function acknowledgeAll({ ledger, operations }: ReturnType<typeof story>): void 
   for (const [i, operation] of operations.entries()) ledger.acknowledged(operation, i + 2);
 }
 
-test("Ledger accepts a history that holds every acknowledged write", () => {
+test("Ledger accepts a history that contains every acknowledged write", () => {
   const one = story(50);
   acknowledgeAll(one);
   one.ledger.verify(one.history, 51);
   assert.equal(one.ledger.verifiedRevision, 51);
-  // A second reading from any earlier revision must agree.
+  // Re-reading the history from an earlier revision must also pass.
   one.ledger.verify(one.history.slice(20), 51);
 });
 
-test("Ledger accepts unanswered writes that are there, and those that are not", () => {
+test("Ledger accepts unacknowledged writes whether or not they were applied", () => {
   const one = story(50);
   one.ledger.verify(one.history.slice(0, 40), 41);
   assert.equal(one.ledger.verifiedRevision, 41);
@@ -110,7 +110,7 @@ const broken: [string, RegExp, (one: ReturnType<typeof story>) => void][] = [
 ];
 
 for (const [what, message, body] of broken) {
-  test(`Ledger finds ${what}`, () => {
+  test(`Ledger detects ${what}`, () => {
     const one = story(50);
     acknowledgeAll(one);
     assert.throws(
@@ -124,7 +124,7 @@ for (const [what, message, body] of broken) {
   });
 }
 
-test("Ledger finds a write that was refused and done, or done twice, or too early", () => {
+test("Ledger detects a write that was applied despite rejection, applied twice or applied too early", () => {
   const refused = story(10);
   refused.ledger.refused(refused.operations[3]!, 2);
   assert.throws(() => refused.ledger.verify(refused.history, 11), /refused, yet/);
@@ -142,7 +142,7 @@ test("Ledger finds a write that was refused and done, or done twice, or too earl
   );
 });
 
-test("KvModel hashes as etcd does (vectors recorded from a member)", () => {
+test("KvModel's hash matches test vectors captured from etcd", () => {
   const put = (key: string, value: string, lease = 0n) => {
     const request = { key: Buffer.from(key), value: Buffer.from(value), lease };
     return { method: "KV/Put", request: etcdserverpb.encodePutRequest(request) } as const;

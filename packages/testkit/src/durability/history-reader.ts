@@ -1,6 +1,6 @@
 /**
- * The whole history of a member from one revision on, as a watcher over all keys gets it. That
- * revisions come whole, in order and once is checked here; what they hold is the ledger's matter.
+ * Reads a member's history from a given revision through a watch on all keys. Checks that revisions
+ * arrive whole, in order and exactly once. The ledger checks their contents.
  */
 
 import { etcdserverpb, type mvccpb } from "@kvorum/proto";
@@ -10,7 +10,10 @@ import { DurabilityError, type RevisionEvents } from "./ledger.ts";
 
 const ALL_KEYS = Uint8Array.of(0);
 
-/** Events of the revisions `from` to `to`, both inclusive. @throws DurabilityError */
+/**
+ * Returns the events of revisions `from` through `to`, inclusive.
+ * @throws DurabilityError
+ */
 export function readHistory(
   client: RawClient,
   range: { from: number; to: number },

@@ -1,7 +1,7 @@
 /**
- * The store that the acknowledged and found operations must have produced, from the first revision
- * on: what every key holds and what every revision's events are, by the rules of
- * history/reference-model.ts, and the hash over all records that a member must report.
+ * Models the store that must result from the operations that were acknowledged or found in the
+ * history, starting at the first revision. It computes each key's value and each revision's events
+ * using history/reference-model.ts, and the hash that a member must report.
  */
 
 import { type Crc32c, crc32c, utf8ToBytes } from "@kvorum/base";
@@ -13,12 +13,12 @@ interface StoredRecord {
   readonly revision: number;
   readonly key: string;
   readonly isTombstone: boolean;
-  /** Revision key and value as the store keeps them. */
+  /** The revision key and the value, encoded as in the store. */
   readonly bytes: Uint8Array;
 }
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
-/** An operation that is found has happened: its comparison held. */
+/** An operation found in the history was applied, so its comparison succeeded. */
 const SUCCEEDED = { ...etcdserverpb.createTxnResponse(), succeeded: true };
 
 export class KvModel {
@@ -30,7 +30,7 @@ export class KvModel {
     this.#crc = crc;
   }
 
-  /** Applies one revision and returns the events that it must have. */
+  /** Applies one revision and returns its expected events. */
   apply(
     revision: number,
     { method, request }: Pick<Operation, "method" | "request">,
@@ -48,16 +48,16 @@ export class KvModel {
     return events.map(({ type, kv }) => ({ type, kv, prevKv: null }));
   }
 
-  /** What a range over all keys returns now, in key order. */
+  /** Returns all current key-value pairs in key order. */
   keyValues(): mvccpb.KeyValue[] {
     const request = { ...etcdserverpb.createRangeRequest(), ...ALL_KEYS };
     return this.#keys.range(request, 0).kvs;
   }
 
   /**
-   * HashKV at the latest revision: CRC-32C over the bucket's name and the records above the
-   * compaction revision (-1 for none), and of those below it the ones that a compaction at the
-   * hashed revision, here the latest, would keep.
+   * Computes HashKV at the latest revision. This is a CRC-32C over the bucket name, all records
+   * above `compactRevision` (-1 if never compacted), and the older records that a compaction at the
+   * latest revision would keep.
    */
   hash(compactRevision: number): number {
     const newest = new Map<string, StoredRecord>();

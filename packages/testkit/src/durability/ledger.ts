@@ -1,11 +1,14 @@
 /**
- * The client's book of what it sent, what was acknowledged and what it has seen, and the check of
- * a restarted member's history against it.
+ * Records what the client sent, what was acknowledged and what it observed, and checks a restarted
+ * member's history against that record.
  *
- * Promises (reliability.md, P1, P3, P4): an acknowledged write is there, at its revision; one that
- * was not answered is there at most once; a refused one is not; revisions follow each other without
- * a gap and never change their content; a write that was sent after another's acknowledgement has
- * the higher revision; whatever a reader or watcher saw before the crash is still true.
+ * Guarantees (reliability.md, P1, P3, P4):
+ * - An acknowledged write is present at its revision.
+ * - A write without a response is present at most once.
+ * - A rejected write is absent.
+ * - Revisions have no gaps, and their contents never change.
+ * - A write sent after another was acknowledged has a higher revision.
+ * - Everything that a reader or watcher saw before the crash still holds.
  */
 
 import { assert, bytesToLatin1 } from "@kvorum/base";
@@ -16,7 +19,7 @@ import { type Operation, operationOf } from "./operation.ts";
 
 const DELETE = 1;
 
-/** A broken promise. */
+/** Thrown when a durability guarantee is violated. */
 export class DurabilityError extends Error {
   override readonly name = "DurabilityError";
 }
@@ -27,7 +30,7 @@ export interface RevisionEvents {
   readonly events: readonly mvccpb.Event[];
 }
 
-/** Something that a read or a watch returned before the crash. */
+/** A key's state at a revision, as returned by a read or a watch before the crash. */
 export interface Sighting {
   readonly revision: number;
   readonly key: string;
@@ -37,22 +40,22 @@ export interface Sighting {
 
 /** One verified revision. */
 interface VerifiedRevision {
-  /** All fields of its events; long values as a checksum. */
+  /** All fields of the revision's events, with long values replaced by a checksum. */
   readonly text: string;
   readonly operationId: number;
-  /** `key=beginning of the value`, or the key alone for a deletion. */
+  /** One entry per event: `key=<value prefix>` for a put, or just the key for a deletion. */
   readonly effects: readonly string[];
 }
 
 export class Ledger {
   readonly model = new KvModel();
   readonly #operations: Operation[] = [];
-  /** From revision 2 on. */
+  /** Verified revisions, starting at revision 2. */
   readonly #verified: VerifiedRevision[] = [];
   readonly #sightings: Sighting[] = [];
-  /** Nothing below may be missing from the next history. */
+  /** The next history must reach at least this revision. */
   #floorRevision = 1;
-  /** Operations before this place were checked for their acknowledgement. */
+  /** Index of the first operation whose acknowledgement has not been checked yet. */
   #firstUnchecked = 0;
 
   /** The last revision that was checked. */
@@ -60,7 +63,7 @@ export class Ledger {
     return this.#verified.length + 1;
   }
 
-  /** The highest revision that anyone was told of. */
+  /** The highest revision reported to any client. */
   get floorRevision(): number {
     return this.#floorRevision;
   }
@@ -85,7 +88,7 @@ export class Ledger {
     this.told(revision);
   }
 
-  /** A header named this revision as the store's. */
+  /** Records a store revision reported in a response header. */
   told(revision: number): void {
     if (revision > this.#floorRevision) this.#floorRevision = revision;
   }
@@ -104,8 +107,9 @@ export class Ledger {
   }
 
   /**
-   * Checks what a restarted member's watch returned from `history[0]` up to `currentRevision`, and
-   * takes the new revisions over. @throws DurabilityError
+   * Verifies a restarted member's watch history from `history[0]` through `currentRevision`, and
+   * records the new revisions.
+   * @throws DurabilityError
    */
   verify(history: readonly RevisionEvents[], currentRevision: number): void {
     if (currentRevision < this.#floorRevision) {
@@ -220,7 +224,7 @@ function effectText(key: string, value: string | null): string {
   return value === null ? key : `${key}=${value}`;
 }
 
-/** Every field but the previous value, which depends on what the watcher asked for. */
+/** Formats every event field except the previous value, which depends on the watcher's options. */
 function eventsText(events: readonly mvccpb.Event[]): string {
   return messageText(
     events.map(({ type, kv }) => ({ type, kv })),
@@ -228,7 +232,7 @@ function eventsText(events: readonly mvccpb.Event[]): string {
   );
 }
 
-/** The beginning of a value, enough to tell operations apart. */
+/** Returns a prefix of the value that is long enough to identify its operation. */
 export function valueText(value: Uint8Array): string {
   return bytesToLatin1(value.subarray(0, 24));
 }

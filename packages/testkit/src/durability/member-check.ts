@@ -1,6 +1,6 @@
 /**
- * Everything that a restarted member must still know, asked through its client port and compared
- * with the ledger: history, keys, keys at an older revision, hash, leases, compaction.
+ * Queries a restarted member through its client port and compares its state with the ledger:
+ * history, keys, keys at an older revision, hash, leases and compaction.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -12,17 +12,23 @@ import { DurabilityError, type Ledger } from "./ledger.ts";
 
 const ALL_KEYS = Uint8Array.of(0);
 const OUT_OF_RANGE = 11;
-/** How far back a check usually rereads; now and then it rereads everything. */
+/**
+ * Maximum number of verified revisions that a check normally re-reads. Occasionally it re-reads all
+ * of them.
+ */
 const REREAD_REVISIONS = 300;
 
 export interface CompactionBook {
-  /** The last revision whose compaction was acknowledged; -1 for none. */
+  /** The revision of the last acknowledged compaction, or -1 if there was none. */
   acknowledged: number;
-  /** Compactions that were sent and not answered. */
+  /** Revisions of compactions that were sent but got no response. */
   readonly unknown: Set<number>;
 }
 
-/** @returns the store's revision. @throws DurabilityError on the first broken promise. */
+/**
+ * @returns the store's revision.
+ * @throws DurabilityError on the first violated guarantee.
+ */
 export async function checkMember(
   client: RawClient,
   options: {
@@ -44,7 +50,7 @@ export async function checkMember(
     compactRevision,
     random.chance(1, 8) ? 0 : ledger.verifiedRevision - random.below(REREAD_REVISIONS),
   );
-  // A tombstone at the compaction revision may be gone: start behind it.
+  // A tombstone at the compact revision may have been removed, so start after it.
   const start = from === compactRevision ? from + 1 : from;
   ledger.verify(await readHistory(client, { from: start, to: revision }), revision);
 
@@ -65,7 +71,7 @@ export async function checkMember(
   return revision;
 }
 
-/** Finds the compaction revision and checks that it is one that was asked for. */
+/** Returns the member's compact revision, after checking that it was requested. */
 async function checkCompaction(client: RawClient, book: CompactionBook): Promise<number> {
   const { compactRevision } = await client.invoke<etcdserverpb.HashKVResponse>(
     "Maintenance/HashKV",

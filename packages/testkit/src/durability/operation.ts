@@ -1,6 +1,6 @@
 /**
- * Writes that can be recognised in the store: every value begins with the number of its operation,
- * so that a revision found after a crash tells which request made it.
+ * Generates identifiable writes. Every value starts with its operation's ID, so a revision found
+ * after a crash can be traced to the request that created it.
  */
 
 import { bytesToLatin1, latin1ToBytes, type SeededRandom } from "@kvorum/base";
@@ -17,8 +17,10 @@ type Effect =
   | { readonly kind: "delete"; readonly key: string };
 
 /**
- * What is known of an operation: not answered (it may have happened, at most once), acknowledged
- * at a revision, or answered with "compare failed" (it surely did not happen).
+ * The known outcome of an operation:
+ * - "unknown": no response; it was applied at most once.
+ * - "acknowledged": applied at a known revision.
+ * - "refused": its comparison failed, so it was not applied.
  */
 export type Outcome = "unknown" | "acknowledged" | "refused";
 
@@ -26,17 +28,19 @@ export interface Operation {
   readonly id: number;
   readonly method: "KV/Put" | "KV/Txn";
   readonly request: Uint8Array;
-  /** The highest revision that had been acknowledged when this was sent. */
+  /** The highest acknowledged revision at the time this operation was sent. */
   readonly sentAfterRevision: number;
   outcome: Outcome;
-  /** Revision of the acknowledgement, or of the place where it was found; 0 if neither. */
+  /**
+   * The revision at which the operation was acknowledged or found in the history, or 0 if neither.
+   */
   revision: number;
 }
 
 const KEYS = 48;
 const FILLER = "abcdefghijklmnopqrstuvwxyz".repeat(800);
 
-/** A random write; `id` must be new. */
+/** Creates a random write. `id` must be unique. */
 export function makeOperation(
   random: SeededRandom,
   options: { id: number; sentAfterRevision: number; lease: bigint },
@@ -58,7 +62,7 @@ export function makeOperation(
   let compare: Init<etcdserverpb.Compare>[] = [];
   if (roll < 5) effects = [put(key(), 0)];
   else if (roll < 7) {
-    // Two keys in one revision: found together or not at all.
+    // Write two keys in one revision. Either both or neither must survive.
     effects = [put(`left/${random.below(8)}`, 0), put(`right/${random.below(8)}`, 1)];
   } else if (roll < 9) {
     effects = [{ kind: "delete", key: key() }, put(`mark/${random.below(8)}`, 0)];
@@ -81,7 +85,10 @@ export function makeOperation(
   };
 }
 
-/** The number of the operation that wrote these events, or null for a foreign revision. */
+/**
+ * Returns the ID of the operation that wrote these events, or null if they came from another
+ * source.
+ */
 export function operationOf(events: readonly mvccpb.Event[]): number | null {
   for (const event of events) {
     const match = /^(\d+):\d+ /.exec(

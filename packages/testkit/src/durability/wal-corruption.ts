@@ -1,11 +1,11 @@
 /**
- * Damage in the newest log segment of a stopped member. Each case starts from a copy of the same
- * data directory, whose last write may be lost (it stands for the write that the crash tore) while
- * all before it were acknowledged and synced long ago.
+ * Corrupts the newest WAL segment of a stopped member. Each case starts from a copy of the same
+ * data directory. Its last write represents the write torn by the crash and may be lost; all
+ * earlier writes were acknowledged and synced.
  *
- * Allowed: the member starts, and everything acknowledged is there; or it refuses to start and says
- * which file is damaged and where. Never: it starts with a write missing or changed, hangs, or
- * refuses a log whose only fault is a torn tail.
+ * The member must either start with every acknowledged write, or fail to start and report the
+ * corrupt file and offset. It must never start with a missing or altered write, hang, or reject a
+ * log whose only fault is a torn tail.
  */
 
 import { cpSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
@@ -25,7 +25,7 @@ import { newestSegment, type WalSegment } from "./wal-file.ts";
 export interface DamageOptions {
   readonly command: ServerCommand;
   readonly seed: number;
-  /** Writes before the one that may be lost. */
+  /** Number of writes before the final one, which may be lost. */
   readonly writes: number;
   readonly tornCases: number;
   readonly flippedCases: number;
@@ -40,15 +40,15 @@ export interface DamageResult {
 
 interface DoneWrite {
   readonly operation: Operation;
-  /** Its comparison failed: it did nothing. */
+  /** Whether the write's comparison failed, so that it had no effect. */
   readonly refused: boolean;
 }
 
 interface Damage {
   readonly what: string;
-  /** The member must start: nothing but the tail is torn. */
+  /** Whether the member must start, because only the tail is torn. */
   readonly mustStart: boolean;
-  /** The last write may be gone. */
+  /** Whether the last write may be lost. */
   readonly mayLoseLast: boolean;
   apply(path: string): void;
 }
@@ -56,7 +56,7 @@ interface Damage {
 const FLAGS: readonly string[] = ["--heartbeat-interval", "10", "--election-timeout", "100"];
 const SECTOR_BYTES = 512;
 
-/** @throws DurabilityError with the seed and the case. */
+/** @throws DurabilityError naming the seed and the case. */
 export async function runWalDamage(options: DamageOptions): Promise<DamageResult> {
   const random = new SeededRandom(options.seed);
   using backup = TemporaryDirectory.create({ name: "wal-damage" });
@@ -95,7 +95,7 @@ export async function runWalDamage(options: DamageOptions): Promise<DamageResult
   return result;
 }
 
-/** Writes one after the other, each acknowledged. */
+/** Performs `count` writes sequentially, waiting for each acknowledgement. */
 async function writeAll(
   member: MemberProcess,
   random: SeededRandom,
@@ -116,7 +116,7 @@ async function writeAll(
   return done;
 }
 
-/** One write of many sectors, so that a crash can tear it between two of them. */
+/** Performs a write that spans many sectors, so that a crash can tear it at a sector boundary. */
 async function writeLast(member: MemberProcess, id: number): Promise<DoneWrite> {
   using client = await RawClient.connect({ port: member.clientPort });
   const value = utf8ToBytes(`${id}:0 ${"torn ".repeat(4000)}`);
@@ -149,7 +149,8 @@ function chooseDamages(
   const { usedBytes } = segment;
   const damages: Damage[] = [];
   for (let i = 0; i < options.tornCases; i++) {
-    // A disk writes whole sectors; a file can end anywhere.
+    // Zeroing starts at a sector boundary, because disks write whole sectors. Truncation can be at
+    // any offset.
     const isZeroed = random.chance(1, 2);
     const anywhere = lastFrom + random.below(usedBytes - lastFrom);
     const firstSector = Math.floor(lastFrom / SECTOR_BYTES) + 1;
@@ -163,7 +164,7 @@ function chooseDamages(
     });
   }
   for (let i = 0; i < options.flippedCases; i++) {
-    // Half of the flips hit a length field, the part that no checksum covers.
+    // Half of the bit flips hit a length field, which no checksum covers.
     const frame = random.pick(segment.frames);
     const at = random.chance(1, 2) ? frame.offset + random.below(8) : random.below(usedBytes);
     const bit = random.below(8);

@@ -1,7 +1,8 @@
 /**
- * Where the records of a log segment lie, for tests that damage one. Frames of etcd's format
- * (docs/spec/disk-format.md 3.2): a little-endian length of 56 bits with the padding in its top
- * byte, the record, and padding to a multiple of 8; a zero length ends the segment.
+ * Locates the records in a WAL segment, for tests that corrupt it. In etcd's format
+ * (docs/spec/disk-format.md 3.2), each frame has a 56-bit little-endian length with the padding
+ * size in the top byte, then the record, then padding to a multiple of 8 bytes. A zero length marks
+ * the end of the segment.
  */
 
 import { readdirSync, readFileSync } from "node:fs";
@@ -10,7 +11,7 @@ import { join } from "node:path";
 export interface WalFrame {
   /** Offset of the length field. */
   readonly offset: number;
-  /** Offset behind the padding. */
+  /** Offset just past the padding. */
   readonly end: number;
 }
 
@@ -18,13 +19,13 @@ export interface WalSegment {
   readonly path: string;
   readonly name: string;
   readonly frames: readonly WalFrame[];
-  /** Offset behind the last record. */
+  /** Offset just past the last record. */
   readonly usedBytes: number;
 }
 
 const FRAME_HEADER_BYTES = 8;
 
-/** The newest segment below a member's data directory. */
+/** Returns the newest WAL segment in a member's data directory. */
 export function newestSegment(dataDirectory: string): WalSegment {
   const directory = join(dataDirectory, "member", "wal");
   const names = readdirSync(directory)

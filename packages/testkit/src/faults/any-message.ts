@@ -1,13 +1,16 @@
 /**
- * Requests that the ordinary encoders refuse to make: any 64-bit number in any integer field,
- * random contents, damaged encodings; as protobuf bytes and as the gateway's JSON. Written apart
- * from proto's codecs, so that a mistake there cannot hide here.
+ * Builds requests that the regular encoders reject, as protobuf or as gateway JSON: any 64-bit
+ * value in any integer field, random contents and corrupt encodings. Independent of the proto
+ * package's codecs, so that it cannot share their bugs.
  */
 
 import type { SeededRandom } from "@kvorum/base";
 import type { FieldDescriptor, MessageDescriptor } from "@kvorum/proto";
 
-/** Field values by the .proto file's names. Integers and enums are bigint, or number if small. */
+/**
+ * Field values, keyed by their names in the .proto file. Integers and enums are bigints, or numbers
+ * if small.
+ */
 export type AnyValue = bigint | number | boolean | string | Uint8Array | AnyMessage | AnyList;
 export interface AnyMessage {
   readonly [field: string]: AnyValue;
@@ -17,7 +20,7 @@ export type AnyList = readonly AnyValue[];
 const VARINT = 0;
 const BYTES = 2;
 
-/** The bytes of a message; also zero values are written. */
+/** Encodes a message as protobuf, including fields with zero values. */
 export function encodeAny(descriptor: MessageDescriptor, message: AnyMessage): Buffer {
   const parts: Buffer[] = [];
   for (const [name, value] of Object.entries(message)) {
@@ -28,7 +31,7 @@ export function encodeAny(descriptor: MessageDescriptor, message: AnyMessage): B
   return Buffer.concat(parts);
 }
 
-/** The same message as a JSON value for the gateway. */
+/** Converts a message to the gateway's JSON representation. */
 export function gatewayJson(descriptor: MessageDescriptor, message: AnyMessage): object {
   const json: Record<string, unknown> = {};
   for (const [name, value] of Object.entries(message)) {
@@ -48,7 +51,7 @@ export function varint(value: bigint): Buffer {
   return Buffer.from(bytes);
 }
 
-/** A field with a length in front, for messages that have no descriptor. */
+/** Encodes a length-delimited field, for building messages without a descriptor. */
 export function lengthField(number: number, bytes: Uint8Array): Buffer {
   return Buffer.concat([
     varint(BigInt((number << 3) | BYTES)),
@@ -97,12 +100,12 @@ function jsonOf(field: FieldDescriptor, value: AnyValue): unknown {
   }
 }
 
-/** Text stands for its bytes. */
+/** Converts a value to bytes. Strings are encoded as latin1. */
 function toBytes(value: AnyValue): Uint8Array {
   return typeof value === "string" ? Buffer.from(value, "latin1") : (value as Uint8Array);
 }
 
-// Chance --------------------------------------------------------------------------------------
+// Random messages -----------------------------------------------------------------------------
 
 const INT64_CORNERS: readonly bigint[] = [
   0n,
@@ -136,7 +139,7 @@ const BYTES_CORNERS: readonly string[] = [
   "\0\0",
 ];
 
-/** A message of this type with random fields, corner values preferred. */
+/** Generates a random message of the given type, biased toward boundary values. */
 export function randomMessage(
   descriptor: MessageDescriptor,
   random: SeededRandom,
@@ -175,7 +178,10 @@ function randomValue(field: FieldDescriptor, random: SeededRandom, depth: number
   }
 }
 
-/** The bytes with some changed, cut, doubled or put in. */
+/**
+ * Returns a copy of `bytes` with random mutations: overwritten, truncated, duplicated or inserted
+ * bytes.
+ */
 export function damaged(bytes: Uint8Array, random: SeededRandom): Buffer {
   let result = Buffer.from(bytes);
   for (let i = random.below(3); i >= 0; i--) {

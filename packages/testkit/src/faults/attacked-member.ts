@@ -1,6 +1,7 @@
 /**
- * A real member under light honest load, for a file of tests that send it what no client should.
- * Promise P14: the process lives, honest clients get right answers, memory is given back.
+ * A real member under light legitimate load, shared by a file of tests that send it malicious
+ * input. Guarantee P14: the process survives, well-behaved clients get correct responses, and
+ * memory is released.
  */
 
 import assert from "node:assert/strict";
@@ -11,12 +12,12 @@ import { HANG_LIMIT_MS } from "../process/time-limits.ts";
 import { HonestClient } from "./honest-client.ts";
 import { residentMib, settlesWithin } from "./process-memory.ts";
 
-/** What a member may hold more after an attack than before it. */
+/** Maximum growth in a member's memory use after an attack. */
 export const GROWTH_LIMIT_MIB = 64;
 const WARM_UP_ROUNDS = 40;
 
 export class AttackedMember {
-  /** For the options of each test: the reason why there is no member. */
+  /** The `skip` option for each test: the reason why no member is available, or false. */
   readonly skip: string | false;
   readonly #wrongLines: RegExp;
   #process: MemberProcess | null = null;
@@ -24,7 +25,9 @@ export class AttackedMember {
   /** Resident memory before the first test. */
   baseMib = 0;
 
-  /** Starts before the first test of the file that makes it, and ends after the last one. */
+  /**
+   * Registers hooks that start the member before the file's first test and stop it after the last.
+   */
   constructor(options: { flags?: () => Promise<readonly string[]>; mayLogErrors?: boolean } = {}) {
     const command = kvorumServer();
     this.skip = command === null ? "packages/etcd is not built" : false;
@@ -60,7 +63,10 @@ export class AttackedMember {
     return residentMib(this.process.pid!);
   }
 
-  /** Every test ends with this: the process is there and serves others as before. */
+  /**
+   * Asserts that the process is still running and serving other clients normally. Call this at the
+   * end of every test.
+   */
   async unharmed(): Promise<void> {
     this.lives();
     await this.honest.verify();
@@ -76,7 +82,7 @@ export class AttackedMember {
     assert.notEqual(pid, null, `the member ended:\n${output.slice(-3000)}`);
   }
 
-  /** Memory is back where it was, or comes back soon. */
+  /** Waits for resident memory to return to within `GROWTH_LIMIT_MIB` of the baseline. */
   async givesMemoryBack(t: TestContext): Promise<void> {
     const nowMib = await settlesWithin({
       pid: this.process.pid!,

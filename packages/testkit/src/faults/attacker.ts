@@ -1,6 +1,6 @@
 /**
- * A connection on which a test writes whatever bytes it likes, and reads what comes back: raw, or
- * as HTTP/2 frames. Nothing is answered or acknowledged by itself.
+ * A connection on which a test can write arbitrary bytes and read the response, either raw or as
+ * HTTP/2 frames. It never responds to or acknowledges frames automatically.
  */
 
 import { connect, type Socket } from "node:net";
@@ -27,14 +27,16 @@ export interface Frame {
   readonly flags: number;
   readonly streamId: number;
   readonly payload: Buffer;
-  /** Of HEADERS with the whole block. */
+  /**
+   * The decoded fields of a HEADERS frame that contains a complete header block, otherwise null.
+   */
   readonly fields: readonly HeaderField[] | null;
 }
 
-/** What became of a gRPC call on a raw connection. */
+/** The outcome of a gRPC call on a raw connection. */
 export interface RawOutcome {
   readonly httpStatus: string;
-  /** -1 when there was none. */
+  /** The gRPC status, or -1 if none was sent. */
   readonly grpcStatus: number;
   readonly grpcMessage: string;
 }
@@ -42,7 +44,7 @@ export interface RawOutcome {
 export const PREFACE: Buffer = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "latin1");
 const FRAME_HEADER_BYTES = 9;
 
-/** A frame as bytes; `length` may lie. */
+/** Encodes an HTTP/2 frame. `length` overrides the length field and need not match the payload. */
 export function frame(
   type: number,
   flags: number,
@@ -59,12 +61,12 @@ export function frame(
   return Buffer.concat([head, body]);
 }
 
-/** Header fields as literals that touch no table. */
+/** Encodes header fields as HPACK literals without indexing. */
 export function headerBlock(fields: readonly HeaderField[]): Buffer {
   return Buffer.from(new HpackEncoder({ indexing: false }).encode(fields));
 }
 
-/** The fields of a gRPC request, with some added or replaced. */
+/** Returns the header fields of a gRPC request, with `changes` added or replacing the defaults. */
 export function grpcFields(
   path: string,
   changes: readonly HeaderField[] = [],
@@ -83,7 +85,7 @@ export function grpcFields(
   return [...all.filter(isPseudo), ...all.filter((field) => !isPseudo(field))];
 }
 
-/** A message with gRPC's prefix; flag and length may lie. */
+/** Prepends the gRPC message prefix. `lies` overrides the flag and the length in the prefix. */
 export function grpcMessage(
   message: Uint8Array,
   lies: { flag?: number; length?: number } = {},
@@ -96,7 +98,7 @@ export function grpcMessage(
 
 export class Attacker {
   readonly socket: Socket;
-  /** All that was received. */
+  /** All bytes received so far. */
   received: Buffer = Buffer.alloc(0);
   readonly frames: Frame[] = [];
   readonly #decoder = new HpackDecoder();
@@ -130,7 +132,7 @@ export class Attacker {
     });
   }
 
-  /** With preface and settings exchanged. */
+  /** Connects, sends the HTTP/2 preface and exchanges SETTINGS frames. */
   static async http2(port: number): Promise<Attacker> {
     const attacker = await Attacker.connect(port);
     attacker.#parses = true;
@@ -148,7 +150,9 @@ export class Attacker {
     if (!this.socket.destroyed && this.socket.writable) this.socket.write(Buffer.concat(parts));
   }
 
-  /** Waits for a condition on what was received. False: closed first, or not within the time. */
+  /**
+   * Waits until `isTrue` holds. Returns false if the connection closes or `limitMs` elapses first.
+   */
   async until(isTrue: () => boolean, limitMs = stretched(10_000)): Promise<boolean> {
     const deadlineMs = performance.now() + limitMs;
     while (!isTrue()) {
@@ -165,14 +169,15 @@ export class Attacker {
     return true;
   }
 
-  /** True when the server ends the connection within the time. */
+  /** Resolves with true if the server closes the connection within `limitMs`. */
   closed(limitMs = stretched(10_000)): Promise<boolean> {
     return this.until(() => this.#isClosed, limitMs);
   }
 
   /**
-   * What the server made of the bytes sent so far: "goaway:CODE", "reset:CODE" (any stream, the
-   * connection lives), "closed" without a GOAWAY, or "alive".
+   * Sends a PING and returns the server's reaction to the bytes sent so far: "goaway:CODE",
+   * "reset:CODE" (a stream was reset, but the connection is open), "closed" (without a GOAWAY),
+   * "silent" (timed out) or "alive".
    */
   async verdict(limitMs = stretched(10_000)): Promise<string> {
     const ping = Buffer.from("verdict!");
@@ -192,7 +197,10 @@ export class Attacker {
     return reset === undefined ? "alive" : `reset:${reset.payload.readUInt32BE(0)}`;
   }
 
-  /** The end of a call: its trailers. Null when the stream or the connection ended without. */
+  /**
+   * Waits for a call to finish and returns its status. Returns null if the stream or the connection
+   * closed without one.
+   */
   async outcome(streamId: number, limitMs = stretched(10_000)): Promise<RawOutcome | null> {
     const isOver = ({ type, flags, streamId: id }: Frame): boolean =>
       id === streamId &&

@@ -1,8 +1,8 @@
 /**
- * Well-formed requests that mean nonsense: every field of every request at its corners, through
- * gRPC and through the JSON gateway, against the table of docs/spec/api.md 3 to 7 and 10); then
- * random requests by the thousand, after which the member must start again from its log with the
- * same store.
+ * Tests well-formed but nonsensical requests. First sends boundary values in every field of every
+ * request, over gRPC and the JSON gateway, and checks them against the table in docs/spec/api.md 3
+ * to 7 and 10. Then sends thousands of random requests, after which the member must restart from
+ * its log with the same store.
  */
 
 import assert from "node:assert/strict";
@@ -37,7 +37,9 @@ const LONG_CALLS_AT_ONCE = 75;
 const MAX = 2n ** 63n - 1n;
 const MIN = -(2n ** 63n);
 
-/** The store: keys a (revisions 2 to 4), b (5) and c (6); compacted at 4. */
+/**
+ * The initial store has keys a (revisions 2 to 4), b (5) and c (6), and is compacted at revision 4.
+ */
 const KEYS_COUNT = 3;
 const COMPACTED = 4n;
 
@@ -68,9 +70,9 @@ type ErrorName = keyof typeof errorTable;
 interface Row {
   readonly method: string;
   readonly request: AnyMessage;
-  /** The error of the table; null for success. */
+  /** The expected entry in the error table, or null for success. */
   readonly error: ErrorName | null;
-  /** What else must hold of a successful answer. */
+  /** Additional assertions on a successful response. */
   readonly check?: (response: never) => void;
 }
 
@@ -88,7 +90,7 @@ const paths: { readonly [method: string]: string } = {
   "Cluster/MemberList": "/v3/cluster/member/list",
 };
 
-/** HTTP status of a gRPC status; docs/spec/http.md 8. */
+/** HTTP status codes, indexed by gRPC status; docs/spec/http.md 8. */
 const httpStatuses = [
   200, 499, 500, 400, 504, 404, 409, 403, 429, 400, 409, 400, 501, 500, 503, 500, 401,
 ];
@@ -104,7 +106,7 @@ const range = (key: string, more: AnyMessage = {}): AnyMessage => ({
 });
 const times = (count: number, op: (i: number) => AnyMessage): AnyMessage[] =>
   Array.from({ length: count }, (_, i) => op(i));
-/** Transactions in one another, `levels` in all, a put innermost. */
+/** Builds a transaction nested `levels` deep, with a put at the innermost level. */
 const nested = (levels: number): AnyMessage => {
   let txn: AnyMessage = { success: [put("deep")] };
   for (let i = 1; i < levels; i++) txn = { success: [{ request_txn: txn }] };
@@ -289,7 +291,7 @@ const rejections: readonly Row[] = [
     request: { success: [put("none", { value: "", ignore_value: true })] },
     error: "KeyNotFound",
   },
-  // The new revision of the transaction itself is still in the future.
+  // The revision that the transaction would create is still a future revision.
   {
     method: "KV/Txn",
     request: { success: [put("x"), range("a", { revision: 7n })] },
@@ -321,7 +323,7 @@ const rejections: readonly Row[] = [
   { method: "Maintenance/Alarm", request: { action: 0n, alarm: 77n }, error: null },
 ];
 
-test("each field at its corners: the table's error, and no revision is used", {
+test("boundary values in each field return the documented error and consume no revision", {
   skip,
 }, async (t) => {
   const before = await store();
@@ -341,14 +343,14 @@ test("each field at its corners: the table's error, and no revision is used", {
 const writings: readonly Row[] = [
   { method: "KV/Txn", request: { success: times(128, (i) => put(`w${i}`)) }, error: null },
   { method: "KV/Txn", request: nested(128), error: null },
-  // A comparison with an unknown target finds equality, one with an unknown result finds truth.
+  // An unknown comparison target compares as equal, and an unknown result evaluates to true.
   ...[
     compare({ target: 9n, version: 77n }),
     compare({ result: 9n, target: 0n, version: 77n }),
     compare({ target: 0n, version: MAX, result: 2n }),
     compare({ target: 1n, create_revision: MIN, result: 1n }),
     compare({ target: 4n, lease: 0n }),
-    // The union's member is not the target's: compared with zero.
+    // The operand does not match the target, so the target is compared with zero.
     compare({ target: 0n, result: 1n, mod_revision: 5n }),
   ].map(
     (condition): Row => ({
@@ -367,7 +369,7 @@ const writings: readonly Row[] = [
   ),
 ];
 
-test("odd requests that are allowed do what etcd does with them", { skip }, async () => {
+test("unusual but valid requests behave as in etcd", { skip }, async () => {
   const wrong: string[] = [];
   for (const row of writings) {
     for (const fault of await askBoth(row)) wrong.push(`${describe(row)}: ${fault}`);
@@ -391,10 +393,10 @@ test("odd requests that are allowed do what etcd does with them", { skip }, asyn
   assert.deepEqual(Buffer.from(found.kvs[0]!.key), key);
 });
 
-test("transactions nested beyond all measure are refused", { skip }, async () => {
+test("excessively nested transactions are rejected", { skip }, async () => {
   const before = await store();
   for (const levels of [160, 1_000, 5_000]) {
-    // Bytes made from the inside, since no recursion should have to build them.
+    // Encode from the innermost level outward, to avoid deep recursion.
     let txn: Buffer = lengthField(2, lengthField(2, lengthField(1, Buffer.from("deep"))));
     for (let i = 1; i < levels; i++) txn = lengthField(2, lengthField(4, txn));
     const { status } = await client.call(etcdMethod("KV/Txn").path, txn);
@@ -420,7 +422,7 @@ const COMPACTED_TEXT = "etcdserver: mvcc: required revision has been compacted";
 interface WatchStep {
   readonly create: AnyMessage;
   readonly id: bigint;
-  /** The reason of a refusal. */
+  /** The expected cancel reason, if the request is rejected. */
   readonly refusal?: string;
 }
 
@@ -442,7 +444,9 @@ const watchSteps: readonly WatchStep[] = [
   { create: { key: "\0", range_end: "\0", prev_kv: true, fragment: true }, id: 5n },
 ];
 
-test("odd watches are refused one by one, and the stream lives on", { skip }, async () => {
+test("invalid watch requests are rejected individually, and the stream stays open", {
+  skip,
+}, async () => {
   const responses: etcdserverpb.WatchResponse[] = [];
   let ended = "";
   let wake: () => void = () => undefined;
@@ -470,7 +474,7 @@ test("odd watches are refused one by one, and the stream lives on", { skip }, as
     assert.equal(ended, "");
     assert.equal(responses.length, count, describeAll(responses));
   };
-  // None of these has an answer.
+  // None of these requests gets a response.
   send({});
   send({ progress_request: {} });
   for (const watch_id of [0n, -1n, MAX, MIN]) send({ cancel_request: { watch_id } });
@@ -486,7 +490,7 @@ test("odd watches are refused one by one, and the stream lives on", { skip }, as
       ),
     );
   }
-  // What was accepted works: watcher 5 sees this, watchers 0, 7, MAX and MIN too.
+  // The accepted watches still work: watchers 0, 5, 7, MAX and MIN receive this put.
   const { header } = await client.invoke<etcdserverpb.PutResponse>("KV/Put", kv("a", "watched"));
   await responsesAre(watchSteps.length + 5);
   const events = responses.slice(watchSteps.length);
@@ -513,7 +517,7 @@ test("odd watches are refused one by one, and the stream lives on", { skip }, as
   stream.cancel();
 });
 
-test("keep-alives of odd leases are answered in order, and the stream lives on", {
+test("keep-alives for invalid lease IDs get responses in order, and the stream stays open", {
   skip,
 }, async () => {
   const ids = [0n, -1n, MAX, MIN, 12_345n];
@@ -536,7 +540,7 @@ test("keep-alives of odd leases are answered in order, and the stream lives on",
 
 // JSON --------------------------------------------------------------------------------------
 
-test("JSON that is no request is refused with code 3", { skip }, async () => {
+test("JSON that is not a valid request is rejected with code 3", { skip }, async () => {
   const before = await store();
   const bodies = [
     "nonsense",
@@ -581,14 +585,17 @@ test("JSON that is no request is refused with code 3", { skip }, async () => {
   assert.deepEqual(await store(), before);
 });
 
-// Chance ------------------------------------------------------------------------------------
+// Random requests ---------------------------------------------------------------------------
 
-/** Methods that change the cluster, or switch on what refuses all others. */
+/**
+ * Methods excluded from fuzzing, because they change the cluster or enable a mode that rejects
+ * other requests.
+ */
 const notAtRandom =
   /^\/etcdserverpb\.(Cluster\/Member(Add|Remove|Update|Promote)|Auth\/|Maintenance\/(Downgrade|MoveLeader|Alarm))/;
 const texts = new Set<string>(Object.values(errorTable).map(({ text }) => text));
 
-test("random requests get answers or known errors, and the log replays to the same store", {
+test("random requests succeed or fail with known errors, and the log replays to the same store", {
   skip,
 }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
@@ -599,7 +606,7 @@ test("random requests get answers or known errors, and the log replays to the sa
     ({ path, clientStreaming }) => !notAtRandom.test(path) && !clientStreaming,
   );
   for (const method of methods) {
-    // One defragmentation and one snapshot will do.
+    // One defragmentation and one snapshot are enough.
     let left = /(Defragment|Snapshot)$/.test(method.path) ? 1 : RANDOM_PER_METHOD;
     const sendSome = async (): Promise<void> => {
       while (left > 0) {
@@ -614,7 +621,7 @@ test("random requests get answers or known errors, and the log replays to the sa
         }
       }
     };
-    // What only waits for its time to run out waits together.
+    // Calls that only block until their deadline run concurrently.
     const lanes = isLongCall(method) ? LONG_CALLS_AT_ONCE : 1;
     await Promise.all(Array.from({ length: lanes }, sendSome));
     assert.notEqual(member.pid, null, `${method.path}:\n${member.output.slice(-3000)}`);
@@ -630,7 +637,10 @@ test("random requests get answers or known errors, and the log replays to the sa
   assert.deepEqual(await store(), before);
 });
 
-/** Locks and elections wait for their turn, streams for what may still come. */
+/**
+ * Whether a call may block: locks and elections wait to acquire, and streams wait for more
+ * messages.
+ */
 function isLongCall(method: MethodDescriptor): boolean {
   return method.serverStreaming || method.path.startsWith("/v3");
 }
@@ -669,13 +679,13 @@ function isKnown(status: number, message: string): boolean {
 
 // Helpers -----------------------------------------------------------------------------------
 
-/** Leaves no lease that could expire between two looks at the store. */
+/** Revokes all leases, so that none expires between two reads of the store. */
 async function endAllLeases(): Promise<void> {
   const revoke = etcdMethod("Lease/LeaseRevoke");
   const { leases } = await client.invoke<etcdserverpb.LeaseLeasesResponse>("Lease/LeaseLeases", {});
   for (const { ID } of leases) {
     const { status, message } = await client.call(revoke.path, revoke.request.encode({ ID }));
-    // Random leases are short: some expire by themselves before their turn comes.
+    // Random leases are short, so some expire before they are revoked.
     if (status !== GrpcStatus.NotFound) assert.equal(status, GrpcStatus.OK, message);
   }
 }
@@ -685,7 +695,10 @@ async function askBoth(row: Row): Promise<string[]> {
   return faults.filter((fault) => fault !== null);
 }
 
-/** What is wrong with the answer over gRPC; null if nothing. */
+/**
+ * Sends the row's request over gRPC. Returns a description of the mismatch, or null if the response
+ * is as expected.
+ */
 async function askGrpc({ method: name, request, error, check }: Row): Promise<string | null> {
   const method = etcdMethod(name);
   const reply = await client.call(method.path, encodeAny(method.request, request));
@@ -742,7 +755,7 @@ function kv(key: string, value: string): object {
   return { key: Buffer.from(key), value: Buffer.from(value) };
 }
 
-/** What a request that was refused must not have changed. */
+/** Returns the store state that a rejected request must leave unchanged. */
 async function store(): Promise<{ revision: number; count: number; hash: number }> {
   const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), countOnly: true };
   const found = await client.invoke<etcdserverpb.RangeResponse>("KV/Range", everything);

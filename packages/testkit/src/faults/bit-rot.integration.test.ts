@@ -1,7 +1,7 @@
 /**
- * A bit of a stored value that changed while the member was stopped: whichever way a client comes
- * to it, the member ends and says which record of which file, and the value is not served.
- * Promise P10.
+ * Flips a bit in a stored value while the member is stopped. However a client reads the value, the
+ * member must not serve it, and must exit with an error that names the record and the file.
+ * Guarantee P10.
  */
 
 import assert from "node:assert/strict";
@@ -22,7 +22,10 @@ const skip = command === null ? "packages/etcd is not built" : false;
 const KEY = Buffer.from("rotten");
 const VALUE = Buffer.from("integrity".repeat(400));
 
-/** Each way asks for the value; what it got, as bytes that must not hold it. */
+/**
+ * The read paths to test. Each requests the value and returns the response bytes, which must not
+ * contain it.
+ */
 const ways: readonly (readonly [
   name: string,
   ask: (client: RawClient, port: number) => Promise<Uint8Array>,
@@ -45,11 +48,12 @@ const ways: readonly (readonly [
       ),
   ],
   ["the gateway", (_client, port) => post(port)],
-  // The last one: its entry is in the log, and no later start gets over it before the file is well.
+  // This case must be last: its entry stays in the log, so every later startup fails until the file
+  // is repaired.
   ["Put with the previous value", (client) => call(client, "KV/Put", { key: KEY, prevKv: true })],
 ];
 
-test("a changed bit in the store is found on every way to it", { skip }, async (t) => {
+test("a flipped bit in the store is detected on every read path", { skip }, async (t) => {
   await using member = await MemberProcess.start({ command: command! });
   {
     using client = await RawClient.connect({ port: member.clientPort });
@@ -82,7 +86,7 @@ test("a changed bit in the store is found on every way to it", { skip }, async (
   await member.start();
   using client = await RawClient.connect({ port: member.clientPort });
   const found = await client.invoke<etcdserverpb.RangeResponse>("KV/Range", { key: KEY });
-  // The put whose member ended may have happened; nothing else did.
+  // The put that crashed the member may have been applied. Nothing else may have changed.
   const [kv] = found.kvs;
   assert.ok(kv !== undefined && (kv.version === 2 || VALUE.equals(kv.value)));
 });
@@ -100,7 +104,10 @@ const hasKeys = (message: Uint8Array): boolean =>
 const hasEvents = (message: Uint8Array): boolean =>
   etcdserverpb.decodeWatchResponse(message).events.length > 0;
 
-/** The first message that holds what was asked for, or nothing when the stream ends before. */
+/**
+ * Returns the first stream message that satisfies `isIt`, or empty bytes if the stream closes
+ * first.
+ */
 function firstMessage(
   client: RawClient,
   name: string,

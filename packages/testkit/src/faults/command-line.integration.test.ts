@@ -1,7 +1,7 @@
 /**
- * `bin/etcd` with flags, variables, files and directories that are wrong: it ends at once, with
- * etcd's exit code and a message that says what is wrong, never with a stack trace of its own, and
- * it harms nothing that it finds. docs/spec/etcd-command.md 1, 4, 6 and 8.
+ * Runs `bin/etcd` with invalid flags, environment variables, files and directories. It must exit
+ * immediately with etcd's exit code and a message that explains the problem, never print a Node.js
+ * stack trace, and leave existing files intact. See docs/spec/etcd-command.md 1, 4, 6 and 8.
  */
 
 import assert from "node:assert/strict";
@@ -36,11 +36,11 @@ interface Run {
   readonly signal: NodeJS.Signals | null;
   readonly stdout: string;
   readonly stderr: string;
-  /** Became ready, and was killed for it. */
+  /** Whether the process became ready, in which case the test killed it. */
   readonly served: boolean;
 }
 
-/** Runs the command until it ends, or until it serves clients. */
+/** Runs the command until it exits or starts serving clients. */
 function run(
   args: readonly string[],
   environment: { readonly [name: string]: string } = {},
@@ -77,7 +77,10 @@ function run(
   });
 }
 
-/** What every run must look like, whatever it was given: log lines or usage, no trace of Node. */
+/**
+ * Asserts that stderr contains only log lines or usage text, with no Node.js errors or stack
+ * traces.
+ */
 function assertClean({ stderr }: Run, what: string): void {
   for (const line of stderr.split("\n")) {
     assert.doesNotMatch(
@@ -102,7 +105,7 @@ function logLines(stderr: string): LogLine[] {
     .map((line) => JSON.parse(line) as LogLine);
 }
 
-/** How a run tells what is wrong. */
+/** Where a run reports its error. */
 type Where = "usage" | "verify" | "fatal" | "log" | keyof typeof startupFailures;
 
 /** The fatal log message for each cause. */
@@ -286,7 +289,7 @@ const rows: readonly Row[] = [
   },
 ];
 
-/** Files and directories that the rows name. */
+/** Creates the files and directories that the test cases refer to. */
 function furnish(root: string): void {
   const put = (path: string, content: string): void => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
@@ -304,7 +307,7 @@ function furnish(root: string): void {
   put("broken-log/member/wal/0000000000000000-0000000000000000.wal", "this is no log".repeat(600));
 }
 
-test("wrong flags, variables, files and directories: etcd's exit codes and messages", {
+test("invalid flags, variables, files and directories produce etcd's exit codes and messages", {
   skip,
 }, async () => {
   furnish(directory.path);
@@ -324,7 +327,10 @@ test("wrong flags, variables, files and directories: etcd's exit codes and messa
   assert.deepEqual(readdirSync(join(directory.path, "of-go/member/snap")), ["db"]);
 });
 
-/** The one message that matters, from where it is due; null when it is not there. */
+/**
+ * Extracts the error message from the expected location in `stderr`, or returns null if it is
+ * missing.
+ */
 function message(stderr: string, where: Where): string | null {
   if (where === "usage") return stderr.split("\n")[0] ?? null;
   const lines = logLines(stderr);
@@ -344,7 +350,7 @@ function message(stderr: string, where: Where): string | null {
   }
 }
 
-test("--help and --version answer whatever else is wrong", { skip }, async () => {
+test("--help and --version work even if other flags are invalid", { skip }, async () => {
   const help = await run(["--help"]);
   assert.equal(help.code, 0);
   assert.match(help.stdout, /--listen-client-urls/);
@@ -354,7 +360,7 @@ test("--help and --version answer whatever else is wrong", { skip }, async () =>
   for (const result of [help, version]) assertClean(result, "help and version");
 });
 
-test("a port in use ends the start and leaves no data behind", { skip }, async () => {
+test("startup fails if a port is in use, and leaves no data behind", { skip }, async () => {
   const occupied = createServer();
   await new Promise<void>((resolve) => occupied.listen({ host: "127.0.0.1", port: 0 }, resolve));
   const { port } = occupied.address() as { port: number };
@@ -380,7 +386,9 @@ test("a port in use ends the start and leaves no data behind", { skip }, async (
   await new Promise((resolve) => occupied.close(resolve));
 });
 
-test("a directory in use is left alone, and its member goes on", { skip }, async () => {
+test("a data directory in use is left untouched, and its member keeps running", {
+  skip,
+}, async () => {
   await using member = await MemberProcess.start({ command: command! });
   using client = await RawClient.connect({ port: member.clientPort });
   await client.invoke("KV/Put", { key: Buffer.from("a"), value: Buffer.from("1") });
@@ -399,12 +407,14 @@ test("a directory in use is left alone, and its member goes on", { skip }, async
   assert.equal(Buffer.from(found.kvs[0]!.value).toString(), "2");
 });
 
-test("random flags and variables end the start cleanly, or serve", { skip }, async (t) => {
+test("with random flags and variables, the member either exits cleanly or serves", {
+  skip,
+}, async (t) => {
   t.diagnostic(`seed ${SEED}`);
   const random = new SeededRandom(SEED);
   const { stdout } = await run(["--help"]);
   const flags = [...new Set(stdout.match(/--[a-z0-9-]+/g) ?? [])].filter(
-    // Those that make the process wait for others, or write elsewhere.
+    // Exclude flags that make the process wait for other members or write to other locations.
     (name) =>
       !/^--(discovery|initial-cluster|data-dir|wal-dir|listen|advertise|help|log-output)/.test(
         name,
@@ -445,7 +455,7 @@ function randomText(random: SeededRandom): string {
   return random.chance(1, 6) ? corner + random.below(1000) : corner;
 }
 
-/** Runs a few at once, in order. */
+/** Runs `action` on each item in order, with at most `AT_ONCE` running concurrently. */
 async function each<T>(items: readonly T[], action: (item: T) => Promise<void>): Promise<void> {
   let next = 0;
   const work = async (): Promise<void> => {

@@ -1,7 +1,7 @@
 /**
- * Promise P11 on a real process: when a write or a sync fails, nothing of the failed batch is
- * acknowledged, the process ends within a second and says which file and why, and what had been
- * acknowledged is there after the next start. docs/spec/reliability.md 1, 4 and 6.
+ * Tests guarantee P11 on a real process. If a write or a sync fails, nothing in the failed batch is
+ * acknowledged, the process exits within a second and logs the file and the cause, and all
+ * acknowledged writes are present after a restart. See docs/spec/reliability.md 1, 4 and 6.
  */
 
 import assert from "node:assert/strict";
@@ -22,9 +22,9 @@ import { type FaultPlan, StartFaults, SystemCallFaults } from "./system-call-fau
 
 const SEED = 20_261_120;
 const END_LIMIT_MS = 1_000;
-/** A delay between the failed call and its return, in which earlier answers reach the client. */
+/** Delay before the failed system call returns, so that earlier responses can reach the client. */
 const RETURN_DELAY_MS = 400;
-/** Of that delay, how much of it a busy client may need to see them. */
+/** The part of that delay that a busy client may need to receive the earlier responses. */
 const CLIENT_LAG_LIMIT_MS = 200;
 
 const command = kvorumServer();
@@ -32,7 +32,7 @@ const skip = command === null ? "packages/etcd is not built" : skipWithout("stra
 
 const log = "member/wal/0000000000000000-0000000000000000.wal";
 const store = "member/snap/kvorum.mdb";
-/** With which LMDB writes pages. */
+/** The system calls that LMDB uses to write pages. */
 const STORE_WRITES = "pwrite64,pwritev,writev";
 const causes = { EIO: /EIO|Input\/output error/, ENOSPC: /no space left on device/i };
 
@@ -40,7 +40,7 @@ interface Fault {
   readonly file: string;
   readonly calls: string;
   readonly error: keyof typeof causes;
-  /** For strace's `when=`. */
+  /** The value of strace's `when=` option. */
   readonly when: string;
   readonly writers: number;
 }
@@ -57,7 +57,7 @@ const faults: readonly Fault[] = [
   { file: store, calls: STORE_WRITES, error: "ENOSPC", when: "1+", writers: 8 },
 ];
 
-test("a failed write or sync ends the member and loses nothing acknowledged", {
+test("a failed write or sync stops the member and loses no acknowledged writes", {
   skip,
 }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
@@ -94,7 +94,7 @@ test("a failed write or sync ends the member and loses nothing acknowledged", {
       await checkMember(client, { ledger, compaction, leases: [], random });
     });
   }
-  // The ledger must have seen enough to say anything at all.
+  // The checks are only meaningful if the ledger recorded enough writes.
   assert.ok(ledger.acknowledgedCount() >= 60 * faults.length);
 });
 
@@ -114,7 +114,7 @@ for (const plan of startFaults) {
     await using member = await MemberProcess.prepare({ command: faults.command });
     faults.set(plan);
     await refused(member, plan);
-    // Whatever the first start left behind, one without faults begins afresh.
+    // A fault-free startup must begin from scratch, regardless of what the failed one left behind.
     faults.set(null);
     await member.start();
     using client = await RawClient.connect({ port: member.clientPort });
@@ -125,7 +125,7 @@ for (const plan of startFaults) {
   });
 }
 
-test("a start that ended before it founded its member is not taken over by another", {
+test("a data directory from an interrupted bootstrap cannot be used by a different member", {
   skip,
 }, async () => {
   using faults = new StartFaults(command!);
@@ -151,12 +151,15 @@ test("a start that ended before it founded its member is not taken over by anoth
 const restartFaults: readonly FaultPlan[] = [
   { calls: "pread64", effect: "error=EIO:when=1", paths: [log] },
   { calls: "fdatasync", effect: "error=EIO:when=1" },
-  // The first alone it outlasts: on a full disk it must start for somebody to delete keys.
+  // Fail every write. The member tolerates a single failure, because it must start on a full disk
+  // so that keys can be deleted.
   { calls: "pwrite64", effect: "error=ENOSPC:when=1+" },
   { calls: "rename", effect: "error=EIO:when=1" },
 ];
 
-test("a fault at a restart ends it with a reason, and costs nothing", { skip }, async (t) => {
+test("a fault during a restart stops the member with a logged cause and loses no data", {
+  skip,
+}, async (t) => {
   t.diagnostic(`seed ${SEED}`);
   const random = new SeededRandom(SEED);
   const ledger = new Ledger();
@@ -186,7 +189,7 @@ test("a fault at a restart ends it with a reason, and costs nothing", { skip }, 
   }
 });
 
-/** The start ends with exit code 1 and a log line that names the file and the cause. */
+/** Asserts that startup fails with exit code 1 and a log line that names the file and the cause. */
 async function refused(member: MemberProcess, { calls, effect }: FaultPlan): Promise<void> {
   await assert.rejects(member.start(), (error: unknown) => {
     const what = `${calls}:${effect}`;
@@ -199,7 +202,7 @@ async function refused(member: MemberProcess, { calls, effect }: FaultPlan): Pro
   });
 }
 
-/** Injects the fault under load and waits for the end of the process. */
+/** Injects the fault under load and waits for the process to exit. */
 async function strike(
   member: MemberProcess,
   { file, calls, error, when }: Fault,
@@ -208,7 +211,7 @@ async function strike(
   endedMs: number;
   fault: { enteredMs: number; returnedMs: number; clientLagMs: number };
 }> {
-  // A delayed return needs the thread that calls; the store syncs on one of its own.
+  // A delayed return blocks only the calling thread, and the store syncs on a dedicated thread.
   const delayMs = file === log && calls === "fdatasync" ? RETURN_DELAY_MS : 0;
   const delay = delayMs === 0 ? "" : `:delay_exit=${delayMs * 1000}`;
   const lag = new LoopLag();
@@ -233,7 +236,7 @@ async function strike(
   };
 }
 
-/** What was acknowledged came before the call that failed, or while it had not returned yet. */
+/** Asserts that every acknowledgement arrived before the failed system call returned. */
 function noAcknowledgementAfter(
   t: TestContext,
   load: RecordedLoad,
@@ -259,7 +262,7 @@ function assertReported(output: string, path: string, cause: RegExp): void {
   assert.match(error, cause);
 }
 
-/** How late this process's own timers were, at worst. */
+/** Measures the maximum event-loop lag of the test process. */
 class LoopLag {
   static readonly #INTERVAL_MS = 10;
   readonly #timer: NodeJS.Timeout;

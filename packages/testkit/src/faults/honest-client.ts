@@ -1,7 +1,7 @@
 /**
- * An ordinary client beside an attack: it puts, reads back and watches, a few dozen times a second,
- * on connections that stay open throughout. Every answer is checked; whatever is wrong or missing
- * is kept and thrown by the next verify().
+ * A well-behaved client that runs during an attack. It puts, reads back and watches a few dozen
+ * times per second over long-lived connections, and checks every response. A wrong or missing
+ * response is recorded and thrown by the next verify().
  */
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
@@ -12,8 +12,8 @@ import { RawClient } from "../raw/client.ts";
 const KEYS = 20;
 const PAUSE_MS = 15;
 /**
- * An honest request may wait this long while others misbehave. docs/spec/reliability.md 9, is
- * stricter.
+ * Maximum latency of a legitimate request during an attack. The limit in docs/spec/reliability.md 9
+ * is stricter.
  */
 const RESPONSE_LIMIT_MS = 5_000;
 const PREFIX = "honest/";
@@ -24,7 +24,7 @@ export class HonestClient {
   #isRunning = true;
   #rounds = 0;
   #lastRevision = 0;
-  /** Values of events that no round has taken yet, by revision. */
+  /** Values of watch events that no round has consumed yet, by revision. */
   readonly #events = new Map<number, string>();
   #onEvent: (() => void) | null = null;
   #failure: Error | null = null;
@@ -44,7 +44,10 @@ export class HonestClient {
     return new HonestClient(await RawClient.connect({ port }));
   }
 
-  /** @throws Error unless some more rounds, begun from now on, are answered rightly. */
+  /**
+   * Waits for `rounds` new rounds to complete.
+   * @throws Error if any response was wrong or missing.
+   */
   async verify(rounds = 3): Promise<void> {
     const wanted = this.#rounds + rounds + 1;
     while (this.#failure === null && this.#rounds < wanted) {
@@ -55,7 +58,10 @@ export class HonestClient {
     if (this.#failure !== null) throw this.#failure;
   }
 
-  /** Of the rounds since the last call, in milliseconds, ascending. */
+  /**
+   * Returns the latencies of the rounds since the last call, in milliseconds and in ascending
+   * order.
+   */
   takeLatencies(): number[] {
     const latenciesMs = this.#latenciesMs.sort((a, b) => a - b);
     this.#latenciesMs = [];

@@ -1,8 +1,7 @@
 /**
- * Faults of the disk in what a member does beside its writes: beginning a new segment of the log,
- * saving a snapshot, defragmenting. Either the operation is refused and nothing changes, or the
- * member ends with a reason; whatever was acknowledged is there afterwards.
- * docs/spec/reliability.md 4 and 6.
+ * Disk faults during maintenance: starting a new WAL segment, saving a snapshot, defragmenting.
+ * Either the operation fails and nothing changes, or the member exits and logs the reason.
+ * Acknowledged writes must survive in both cases. See docs/spec/reliability.md 4 and 6.
  */
 
 import assert from "node:assert/strict";
@@ -23,7 +22,7 @@ import { RecordedLoad } from "./recorded-load.ts";
 import { type FaultPlan, SystemCallFaults } from "./system-call-faults.ts";
 
 const SEED = 1_618;
-/** Of the first segment; a start makes no more room at once. */
+/** Size of the first WAL segment; a member preallocates no more than this at startup. */
 const SEGMENT_BYTES = 4_000_000;
 const LARGE_VALUE_BYTES = 1_200_000;
 
@@ -49,7 +48,7 @@ async function check(member: MemberProcess, { ledger, compaction, random }: Book
   await checkMember(client, { ledger, compaction, leases: [], random });
 }
 
-/** Puts one large value and waits for the answer. @returns whether it was acknowledged. */
+/** Puts one large value and waits for the response. @returns whether it was acknowledged. */
 async function putLarge(client: RawClient, { ledger }: Books): Promise<boolean> {
   const id = ledger.nextId;
   const value = new Uint8Array(LARGE_VALUE_BYTES).fill(0x61);
@@ -99,7 +98,7 @@ for (const plan of cutFaults) {
     client.close();
     await member.start();
     await check(member, book);
-    // The log goes on where it was, over the end of the segment.
+    // The WAL resumes at its previous position and crosses the segment boundary.
     using again = await RawClient.connect({ port: member.clientPort });
     for (let i = 0; i < 5; i++) assert.ok(await putLarge(again, book));
     again.close();
@@ -114,7 +113,7 @@ const snapshotFaults: readonly FaultPlan[] = [
   { calls: "fsync", effect: "error=EIO:when=1" },
 ];
 
-test("a snapshot that cannot be saved ends the member and costs nothing", { skip }, async (t) => {
+test("a failed snapshot save stops the member without losing data", { skip }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
   const book = books();
   await using member = await MemberProcess.start({
@@ -142,7 +141,9 @@ test("a snapshot that cannot be saved ends the member and costs nothing", { skip
 
 const COPY = "member/snap/kvorum.mdb.1.tmp";
 
-test("a defragmentation that finds no room is refused, and all goes on", { skip }, async (t) => {
+test("a defragmentation that runs out of space fails and the member keeps serving", {
+  skip,
+}, async (t) => {
   t.diagnostic(`seed ${SEED}`);
   const plans: readonly FaultPlan[] = [
     { calls: "write,pwrite64,pwritev", effect: "error=ENOSPC:when=1", paths: [COPY] },
@@ -181,7 +182,7 @@ test("a defragmentation that finds no room is refused, and all goes on", { skip 
   }
 });
 
-test("a defragmentation whose new file may not have its name ends the member", {
+test("the member exits if the rename of a defragmented file may not be durable", {
   skip,
 }, async (t) => {
   t.diagnostic(`seed ${SEED}`);

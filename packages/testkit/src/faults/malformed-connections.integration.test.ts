@@ -1,8 +1,8 @@
 /**
- * Bytes that no client should send, on the client port of a real member under light honest load:
- * noise, broken prefaces, HTTP/1 garbage, malformed HTTP/2 frames of every type. Promise P14: the
- * process lives, honest clients get right answers, memory is given back. docs/spec/reliability.md
- * 8-10.
+ * Sends malformed bytes to the client port of a real member under light legitimate load: random
+ * data, invalid prefaces, HTTP/1 garbage and malformed HTTP/2 frames of every type. Checks
+ * guarantee P14: the process survives, well-behaved clients get correct responses, and memory is
+ * released. See docs/spec/reliability.md 8-10.
  */
 
 import assert from "node:assert/strict";
@@ -35,7 +35,7 @@ test("random bytes of any length are dropped", { skip }, async (t) => {
     });
     for (const attacker of attackers) attacker.destroy();
   }
-  // Noise that cannot begin a request is answered by the end of the connection, not by silence.
+  // If the bytes cannot start a request, the server must close the connection rather than hang.
   using attacker = await Attacker.connect(target.clientPort);
   attacker.send(Buffer.from("\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03", "latin1"));
   attacker.send(new Uint8Array(5000).fill(0xff));
@@ -44,7 +44,7 @@ test("random bytes of any length are dropped", { skip }, async (t) => {
   await target.unharmed();
 });
 
-test("every cut of the preface, and every byte of it changed", { skip }, async () => {
+test("a preface truncated or corrupted at any byte closes the connection", { skip }, async () => {
   for (let length = 0; length <= PREFACE.length; length++) {
     using attacker = await Attacker.connect(target.clientPort);
     attacker.send(PREFACE.subarray(0, length));
@@ -61,9 +61,10 @@ test("every cut of the preface, and every byte of it changed", { skip }, async (
   await target.unharmed();
 });
 
-test("HTTP/1 garbage is refused, and each connection ends", { skip }, async () => {
+test("HTTP/1 garbage is rejected and each connection is closed", { skip }, async () => {
   const long = "a".repeat(5000);
-  // What comes back begins so; an empty text is a connection that ends without an answer.
+  // Each pattern matches the start of the response. An empty string means that the connection is
+  // closed without a response.
   const cases: readonly (readonly [name: string, request: string, answer: RegExp])[] = [
     ["no version", "GET /health\r\n\r\n", /^$/],
     ["HTTP/3", "GET /health HTTP/3.0\r\n\r\n", /^$|^HTTP\/1\.1 (400|505) /],
@@ -122,7 +123,9 @@ test("HTTP/1 garbage is refused, and each connection ends", { skip }, async () =
   await target.unharmed();
 });
 
-test("connections that never get to the point cost others nothing", { skip }, async () => {
+test("connections that never complete a request do not affect other clients", {
+  skip,
+}, async () => {
   const beginnings = [
     "",
     "G",
@@ -137,7 +140,7 @@ test("connections that never get to the point cost others nothing", { skip }, as
     attacker.send(Buffer.from(beginnings[i % beginnings.length]!, "latin1"));
     attackers.push(attacker);
   }
-  // One byte more now and then, as a slow reader of the news would do it.
+  // Trickle one byte at a time, like a very slow client.
   for (let round = 0; round < 5; round++) {
     for (const attacker of attackers) attacker.send(Buffer.from("x"));
     await target.honest.verify(2);
@@ -170,7 +173,10 @@ const uint32 = (value: number): Buffer => {
 const { DATA, HEADERS, PRIORITY, RST_STREAM, SETTINGS, PING, GOAWAY } = FrameType;
 const { PUSH_PROMISE, WINDOW_UPDATE, CONTINUATION } = FrameType;
 
-/** Verdicts that RFC 9113 allows. A stream error may be treated as one of the connection. */
+/**
+ * The errors that RFC 9113 allows for each frame. A stream error may be treated as a connection
+ * error.
+ */
 const malformedFrames: readonly (readonly [name: string, bytes: Buffer, verdict: RegExp])[] = [
   ["DATA on stream 0", frame(DATA, 0, 0, "x"), goes(PROTOCOL_ERROR)],
   ["DATA on an idle stream", frame(DATA, 0, 5, "x"), goes(PROTOCOL_ERROR)],
@@ -365,12 +371,12 @@ const malformedFrames: readonly (readonly [name: string, bytes: Buffer, verdict:
   ],
 ];
 
-/** One of these verdicts, exactly. */
+/** Returns a pattern that matches exactly one of `verdicts`. */
 function goes(...verdicts: readonly string[]): RegExp {
   return new RegExp(`^(${verdicts.join("|")})$`);
 }
 
-test("a malformed HTTP/2 frame gets RFC 9113's error, and only its connection ends", {
+test("a malformed HTTP/2 frame gets the RFC 9113 error and closes only its connection", {
   skip,
 }, async () => {
   const wrong: string[] = [];
@@ -387,7 +393,7 @@ test("a malformed HTTP/2 frame gets RFC 9113's error, and only its connection en
   await target.unharmed();
 });
 
-test("floods of legal frames end their connection", { skip }, async () => {
+test("a flood of valid frames closes the connection", { skip }, async () => {
   const many = (count: number, bytes: Buffer): Buffer =>
     Buffer.concat(Array.from({ length: count }, () => bytes));
   const floods: readonly (readonly [name: string, bytes: () => Buffer])[] = [
@@ -417,7 +423,7 @@ test("floods of legal frames end their connection", { skip }, async () => {
   await target.unharmed();
 });
 
-test("mutated HTTP/2 conversations of many kinds", { skip }, async (t) => {
+test("the member survives randomly mutated HTTP/2 frame sequences", { skip }, async (t) => {
   t.diagnostic(`seed ${SEED + 1}`);
   const random = new SeededRandom(SEED + 1);
   const put = Buffer.from("0000000006" + "0a0161120162", "hex");
@@ -453,7 +459,10 @@ test("mutated HTTP/2 conversations of many kinds", { skip }, async (t) => {
   await target.unharmed();
 });
 
-/** The frames with some left out, doubled, moved, cut or changed in a byte. */
+/**
+ * Concatenates `frames` after randomly dropping, duplicating, reordering, truncating or corrupting
+ * some.
+ */
 function mutated(frames: readonly Buffer[], random: SeededRandom): Buffer {
   const parts: Buffer[] = [];
   for (const part of frames) {
@@ -471,7 +480,7 @@ function mutated(frames: readonly Buffer[], random: SeededRandom): Buffer {
   return Buffer.concat(parts);
 }
 
-test("the member holds no more memory than before, and honest answers stayed quick", {
+test("memory returns to its baseline, and legitimate requests stayed fast", {
   skip,
 }, async (t) => {
   await target.unharmed();

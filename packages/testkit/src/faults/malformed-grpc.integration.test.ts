@@ -1,7 +1,8 @@
 /**
- * gRPC calls that no client should make, on a real member under light honest load: broken framing,
- * broken messages for every method, wrong content types, paths, timeouts and metadata. Each gets
- * the status and text of grpc-go; the member and honest clients are unharmed (promise P14).
+ * Sends malformed gRPC calls to a real member under light legitimate load: invalid framing, invalid
+ * messages for every method, and bad content types, paths, timeouts and metadata. Each call must
+ * get the same status and message as from grpc-go, without affecting the member or well-behaved
+ * clients (guarantee P14).
  */
 
 import assert from "node:assert/strict";
@@ -37,9 +38,9 @@ const { skip } = target;
 interface Call {
   readonly name: string;
   readonly fields?: readonly HeaderField[];
-  /** Default a good Range. */
+  /** Defaults to a valid Range request. */
   readonly data?: Uint8Array;
-  /** Default true: the client ends its side. */
+  /** Whether the client half-closes the stream. Defaults to true. */
   readonly ends?: boolean;
   readonly http?: string;
   readonly status: number;
@@ -263,7 +264,7 @@ const calls: readonly Call[] = [
   },
 ];
 
-test("a broken call gets grpc-go's status and text", { skip }, async (t) => {
+test("a malformed call gets grpc-go's status and message", { skip }, async (t) => {
   const wrong: string[] = [];
   for (const call of calls) {
     using attacker = await Attacker.http2(target.clientPort);
@@ -295,14 +296,14 @@ interface Method {
   readonly path: string;
   readonly isUnary: boolean;
   readonly decode: (bytes: Uint8Array) => object;
-  /** Null where messages have no descriptor here. */
+  /** Null if no descriptor is available for the method's messages. */
   readonly descriptor: MethodDescriptor | null;
 }
 
 const health = (method: string, isUnary: boolean): Method => ({
   path: `/grpc.health.v1.Health/${method}`,
   isUnary,
-  // Any message decodes the same way as far as its syntax is concerned.
+  // Any decoder will do, because wire-format errors do not depend on the message type.
   decode: etcdserverpb.decodeStatusRequest,
   descriptor: null,
 });
@@ -319,7 +320,7 @@ const methods: readonly Method[] = [
   ...[health("Check", true), health("List", true), health("Watch", false)],
 ];
 
-/** Malformed for every type: no decoder may accept one of these. */
+/** Encodings that are invalid for every message type, so every decoder must reject them. */
 const neverMessages: readonly (readonly [name: string, bytes: Uint8Array])[] = [
   ["a tag and nothing", Buffer.from([0x08])],
   ["a varint without end", Buffer.concat([Buffer.from([0x08]), Buffer.alloc(9, 0xff)])],
@@ -345,7 +346,7 @@ const neverMessages: readonly (readonly [name: string, bytes: Uint8Array])[] = [
   ],
 ];
 
-test("a malformed message to any method gets Internal, and nothing is done", {
+test("a malformed message to any method fails with Internal and has no effect", {
   skip,
 }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
@@ -376,7 +377,7 @@ test("a malformed message to any method gets Internal, and nothing is done", {
   await target.unharmed();
 });
 
-/** Methods that this build does not serve are no subject here. */
+/** Whether this build does not implement `method`. Such methods are skipped. */
 async function isAbsent(client: RawClient, method: Method): Promise<boolean> {
   const { status, message } = await client.call(method.path, Buffer.from([0xff]), {
     timeoutMs: 5_000,
@@ -384,7 +385,10 @@ async function isAbsent(client: RawClient, method: Method): Promise<boolean> {
   return status === UNIMPLEMENTED && /^unknown (method|service) /.test(message);
 }
 
-/** Damaged encodings that are no message any more: those that still are one could do something. */
+/**
+ * Returns corrupted encodings that fail to decode. Those that still decode are omitted because they
+ * could have side effects.
+ */
 function damagedMessages(
   { descriptor, decode }: Method,
   random: SeededRandom,
@@ -403,12 +407,12 @@ function damagedMessages(
   return found;
 }
 
-test("half messages on thousands of streams cost a bounded amount of memory", {
+test("partial messages on thousands of streams use a bounded amount of memory", {
   skip,
 }, async (t) => {
   const attackers: Attacker[] = [];
   const block = headerBlock(grpcFields("/etcdserverpb.KV/Put"));
-  // Each stream promises 1 MiB and begins with 4 KiB of it.
+  // Each stream declares a 1 MiB message and sends only the first 4 KiB.
   const begun = frame(FrameType.DATA, 0, 0, grpcMessage(Buffer.alloc(4096), { length: 1 << 20 }));
   for (let i = 0; i < 6; i++) {
     const attacker = await Attacker.http2(target.clientPort);
@@ -424,18 +428,18 @@ test("half messages on thousands of streams cost a bounded amount of memory", {
   }
   const { baseMib, residentMib: heldMib } = target;
   t.diagnostic(`resident ${baseMib.toFixed(0)} MiB before, ${heldMib.toFixed(0)} MiB under attack`);
-  // 8 MiB of buffers for each connection, and what Node adds to them.
+  // Allow 8 MiB of buffers per connection, plus Node's overhead.
   assert.ok(heldMib < baseMib + 6 * 8 * 2 + GROWTH_LIMIT_MIB);
   for (const attacker of attackers) attacker.destroy();
   await target.unharmed();
 });
 
-test("the member holds no more memory than before", { skip }, async (t) => {
+test("memory returns to its baseline", { skip }, async (t) => {
   await target.unharmed();
   await target.givesMemoryBack(t);
 });
 
-/** HEADERS, and CONTINUATION where one frame is not enough. */
+/** Opens a stream with a HEADERS frame, followed by CONTINUATION frames if needed. */
 function open(attacker: Attacker, id: number, fields: readonly HeaderField[]): void {
   const block = headerBlock(fields);
   for (let at = 0; at < block.length; at += FRAME_BYTES) {
@@ -446,7 +450,7 @@ function open(attacker: Attacker, id: number, fields: readonly HeaderField[]): v
   }
 }
 
-/** The bytes as DATA, as far and as fast as the server's windows allow. */
+/** Sends `bytes` in DATA frames, subject to the server's flow-control windows. */
 async function sendData(
   attacker: Attacker,
   id: number,
@@ -472,7 +476,7 @@ async function sendData(
   } while (at < bytes.length);
 }
 
-/** Bytes that the server let us send so far, on the connection (0) or on a stream. */
+/** Returns the total flow-control window granted so far for stream `id` (0 for the connection). */
 function granted(attacker: Attacker, id: number): number {
   let bytes = 65_535;
   for (const { type, streamId, payload } of attacker.frames) {

@@ -1,6 +1,7 @@
 /**
- * The HTTP side of a member under bad input: the JSON gateway, its streams and WebSockets, odd
- * request targets, and the peer and metrics ports. Promise P14 again, beside an honest client.
+ * Sends bad input to a member's HTTP endpoints: the JSON gateway with its streams and WebSockets,
+ * unusual request targets, and the peer and metrics ports. Checks guarantee P14 while a
+ * well-behaved client runs concurrently.
  */
 
 import assert from "node:assert/strict";
@@ -23,7 +24,9 @@ const target = new AttackedMember({
 });
 const { skip } = target;
 
-/** One request on a connection of its own; what came back until the server closed it. */
+/**
+ * Sends one request on a new connection and returns everything received until the server closes it.
+ */
 async function exchange(text: string | Uint8Array, port = target.clientPort): Promise<string> {
   using attacker = await Attacker.connect(port);
   attacker.send(Buffer.from(text as string, "latin1"));
@@ -41,7 +44,7 @@ function request(target: string, body: string, headers = ""): string {
 const statusOf = (response: string): number =>
   Number(/^HTTP\/1\.1 (\d{3}) /.exec(response)?.[1] ?? 0);
 
-test("odd targets get an answer of the router's", { skip }, async () => {
+test("the router responds to unusual request targets", { skip }, async () => {
   const targets: readonly (readonly [target: string, status: number])[] = [
     ["/health?serializable=%zz&exclude=%", 200],
     ["/health?exclude=NOSPACE&exclude=&exclude=nonsense", 200],
@@ -51,7 +54,7 @@ test("odd targets get an answer of the router's", { skip }, async () => {
     ["//health", 301],
     ["/%68ealth", 200],
     ["/health%00", 404],
-    // No byte above 127 stands for itself in a target.
+    // Bytes above 127 must be percent-encoded in a request target.
     ["/health\u00ff", 400],
     ["/v3/kv/range/", 404],
     ["/v3/kv/%72ange", 200],
@@ -68,7 +71,7 @@ test("odd targets get an answer of the router's", { skip }, async () => {
       `GET ${target} HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n`,
     );
     const got = statusOf(response);
-    // A GET of a gateway path is Not Implemented, as it is of any of its methods.
+    // A GET on a gateway path returns Not Implemented, whichever RPC it names.
     const allowed = target.startsWith("/v3/kv/%") ? [404, 501] : [status];
     if (!allowed.includes(got)) wrong.push(`${target}: ${got}`);
   }
@@ -76,7 +79,7 @@ test("odd targets get an answer of the router's", { skip }, async () => {
   await target.unharmed();
 });
 
-test("damaged JSON to every gateway path gets a known status", { skip }, async (t) => {
+test("corrupt JSON sent to any gateway path gets an expected status", { skip }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
   const random = new SeededRandom(SEED);
   const paths: readonly (readonly [path: string, method: string])[] = [
@@ -96,7 +99,7 @@ test("damaged JSON to every gateway path gets a known status", { skip }, async (
       const json = JSON.stringify(
         gatewayJson(method.request, randomMessage(method.request, random)),
       );
-      // Deletions would take the honest client's keys away.
+      // Skip deletions, which would remove the well-behaved client's keys.
       const body = damagedText(json, random);
       if (/delete/.test(body)) continue;
       const response = await exchange(request(path, body));
@@ -137,7 +140,7 @@ function damagedText(text: string, random: SeededRandom): string {
   return result;
 }
 
-test("streams of the gateway end on bad JSON, and on a value without end", { skip }, async () => {
+test("gateway streams close on invalid JSON and on an unterminated value", { skip }, async () => {
   const create = '{"create_request":{"key":"aG9uZXN0LzE="}}';
   const chunk = (text: string): string => `${text.length.toString(16)}\r\n${text}\r\n`;
   const head = "POST /v3/watch HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n\r\n";
@@ -153,11 +156,11 @@ test("streams of the gateway end on bad JSON, and on a value without end", { ski
     const text = (): string => attacker.received.toString("latin1");
     assert.ok(await attacker.until(() => /"created":true/.test(text()), 5_000), text());
     attacker.send(Buffer.from(chunk("nonsense")));
-    // The stream ends with an error, or goes on as if the client had said its last word.
+    // The stream either fails or continues as if the client had half-closed it.
     await target.honest.verify(2);
   }
-  // A string that never ends: refused at the limit, long before memory is. A client that goes on
-  // sending meanwhile may lose the answer to the end of the connection.
+  // An unterminated string is rejected at the size limit, long before memory runs out. A client
+  // that keeps sending may lose the response when the connection closes.
   using attacker = await Attacker.connect(target.clientPort);
   attacker.send(Buffer.from(`${head}${chunk('{"create_request":{"key":"')}`));
   const filler = Buffer.from(chunk("A".repeat(1 << 20)));
@@ -166,7 +169,7 @@ test("streams of the gateway end on bad JSON, and on a value without end", { ski
     attacker.send(filler);
     await attacker.until(() => attacker.socket.writableLength === 0 || isOver(), 50);
   }
-  assert.ok(await attacker.closed(5_000), "no end of it");
+  assert.ok(await attacker.closed(5_000), "the connection was not closed");
   assert.ok([0, 429].includes(statusOf(attacker.received.toString("latin1"))));
   await target.unharmed();
 });
@@ -175,7 +178,7 @@ const HANDSHAKE =
   "GET /v3/watch HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n" +
   "Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n";
 
-/** A WebSocket frame of a client; what is not told is as it should be. */
+/** Builds a client WebSocket frame. Omitted options default to valid values. */
 function wsFrame(options: {
   opcode: number;
   payload?: string;
@@ -196,11 +199,11 @@ function wsFrame(options: {
     }
   } else if (bytes.length < 126) head.push(mask | bytes.length);
   else head.push(mask | 126, bytes.length >> 8, bytes.length & 255);
-  // A mask of zeros leaves the payload as it is.
+  // An all-zero mask leaves the payload unchanged.
   return Buffer.concat([Buffer.from(head), Buffer.alloc(masked ? 4 : 0), bytes]);
 }
 
-test("malformed WebSocket frames end their connection", { skip }, async () => {
+test("malformed WebSocket frames close the connection", { skip }, async () => {
   const create = wsFrame({ opcode: 1, payload: '{"create_request":{"key":"aG9uZXN0LzE="}}' });
   const cases: readonly (readonly [name: string, bytes: Buffer])[] = [
     ["not masked", wsFrame({ opcode: 1, payload: "{}", masked: false })],
@@ -237,7 +240,7 @@ test("malformed WebSocket frames end their connection", { skip }, async () => {
   await target.unharmed();
 });
 
-test("handshakes that are none are refused", { skip }, async () => {
+test("invalid WebSocket handshakes are rejected", { skip }, async () => {
   for (const [from, to] of [
     ["Sec-WebSocket-Version: 13\r\n", ""],
     ["Sec-WebSocket-Version: 13", "Sec-WebSocket-Version: 99"],
@@ -256,7 +259,7 @@ test("handshakes that are none are refused", { skip }, async () => {
   await target.unharmed();
 });
 
-test("the peer and metrics ports take the same garbage", { skip }, async (t) => {
+test("the peer and metrics ports survive the same garbage", { skip }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
   const random = new SeededRandom(SEED);
   const { argv } = target.process;
@@ -268,7 +271,7 @@ test("the peer and metrics ports take the same garbage", { skip }, async (t) => 
       attacker.socket.end();
       await attacker.closed(2_000);
     }
-    // No gRPC here, whatever the preface says.
+    // These ports do not serve gRPC, even after an HTTP/2 preface.
     using attacker = await Attacker.connect(port);
     attacker.send(PREFACE);
     assert.ok(await attacker.closed(5_000));
@@ -294,7 +297,7 @@ test("the peer and metrics ports take the same garbage", { skip }, async (t) => 
   await target.unharmed();
 });
 
-test("the member holds no more memory than before", { skip }, async (t) => {
+test("memory returns to its baseline", { skip }, async (t) => {
   await target.unharmed();
   await target.givesMemoryBack(t);
 });

@@ -1,4 +1,4 @@
-/** How a member ended: in time or not, and with which reason. */
+/** Helpers that check whether a member exits in time and which reason it logs. */
 
 import assert from "node:assert/strict";
 import type { ExitState, MemberProcess } from "../process/member-process.ts";
@@ -11,13 +11,13 @@ export interface FatalLine {
 
 export interface ProcessEnd {
   readonly exit: ExitState;
-  /** Wall time in milliseconds. */
+  /** Wall-clock time in milliseconds. */
   readonly endedMs: number;
 }
 
 /**
- * Resolves when the running member has ended. One that goes on beyond the limit is killed, and the
- * promise rejects. Call it before whatever should end the member.
+ * Resolves when the running member exits. If it is still running after `limitMs`, kills it and
+ * rejects. Call this before the action that should make the member exit.
  */
 export async function endOf(member: MemberProcess, limitMs = HANG_LIMIT_MS): Promise<ProcessEnd> {
   let goesOn = false;
@@ -32,7 +32,7 @@ export async function endOf(member: MemberProcess, limitMs = HANG_LIMIT_MS): Pro
   return { exit, endedMs };
 }
 
-/** The first log line of level fatal; fails when there is none. */
+/** Returns the first log line at level fatal. Fails the test if there is none. */
 export function fatalLine(output: string): FatalLine {
   for (const line of output.split("\n")) {
     if (line.startsWith('{"level":"fatal"')) return JSON.parse(line) as FatalLine;

@@ -1,6 +1,6 @@
 /**
- * Trouble of the process rather than of its disk: no file descriptors left, more clients than it
- * may serve, an error that nobody caught.
+ * Process-level faults, as opposed to disk faults: file descriptor exhaustion, too many clients,
+ * and uncaught errors.
  */
 
 import assert from "node:assert/strict";
@@ -17,7 +17,7 @@ import { SystemCallFaults } from "./system-call-faults.ts";
 const command = kvorumServer();
 const skip = command === null ? "packages/etcd is not built" : false;
 
-test("a member that can accept nobody for a while serves those it has, then accepts again", {
+test("while accept() fails, a member serves existing clients, and later accepts again", {
   skip: skip || skipWithout("strace"),
 }, async () => {
   await using member = await MemberProcess.start({ command: command! });
@@ -42,10 +42,10 @@ test("a member that can accept nobody for a while serves those it has, then acce
   assert.notEqual(member.pid, null);
 });
 
-test("clients beyond the descriptor limit are closed, those that are in are served", {
+test("connections over the descriptor limit are closed, and existing ones are served", {
   skip,
 }, async () => {
-  // 150 descriptors are kept back for files and peers.
+  // 150 descriptors are reserved for files and peers.
   const limit = 230;
   await using member = await MemberProcess.start({
     command: {
@@ -68,7 +68,7 @@ test("clients beyond the descriptor limit are closed, those that are in are serv
   await late.invoke("KV/Put", { key: Buffer.from("late") });
 });
 
-test("a wall clock that jumps by hours changes nothing for clients, leases and watches", {
+test("wall-clock jumps of several hours do not affect clients, leases or watches", {
   skip,
 }, async () => {
   const code = encodeURIComponent(`
@@ -97,7 +97,7 @@ for (const [kind, action] of [
   ["an error", "throw new Error('planted')"],
   ["a rejection", "Promise.reject(new Error('planted'))"],
 ]) {
-  test(`${kind} that nobody caught ends the member with a log line and code 2`, {
+  test(`${kind} that is not handled makes the member log it and exit with code 2`, {
     skip,
   }, async () => {
     const code = encodeURIComponent(`process.on("SIGUSR2",()=>{${action}})`);

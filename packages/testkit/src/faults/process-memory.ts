@@ -1,4 +1,4 @@
-/** What a process holds in memory, and whether it gives back what an attack made it take. */
+/** Measures the resident memory of a process and checks that it is released after an attack. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -12,7 +12,7 @@ export function residentMib(pid: number): number {
   return Number(match[1]) / 1024;
 }
 
-/** Waits until the process is back within `growthMib` of `baseMib`; fails when it does not. */
+/** Waits until resident memory is back within `growthMib` of `baseMib`. Fails on timeout. */
 export async function settlesWithin(options: {
   pid: number;
   baseMib: number;

@@ -1,7 +1,7 @@
 /**
- * Writers, a reader and a watcher whose every request and answer goes into a ledger, so that a
- * member that ended under them can be checked after its restart: nothing acknowledged is lost, no
- * revision is used twice, what was seen stays true.
+ * A workload of writers, a reader and a watcher that records every request and response in a
+ * ledger. If the member exits under this load, the ledger is used after the restart to check that
+ * no acknowledged write is lost, no revision is reused, and everything observed still holds.
  */
 
 import { bytesToLatin1, type SeededRandom } from "@kvorum/base";
@@ -14,19 +14,19 @@ import { etcdMethod, RawClient } from "../raw/client.ts";
 
 const ALL_KEYS = Uint8Array.of(0);
 const DELETE = 1;
-/** Between two reads of the reader, which must not use up the machine. */
+/** Delay between reads, so that the reader does not saturate the CPU. */
 const READ_PAUSE_MS = 2;
 
-/** An acknowledged write as the client saw it; wall times. */
+/** Client-side wall-clock times of an acknowledged write. */
 export interface Acknowledgement {
   readonly sentMs: number;
   readonly acknowledgedMs: number;
 }
 
 export class RecordedLoad {
-  /** In the order in which they came. */
+  /** Acknowledged writes, in arrival order. */
   readonly acknowledgements: Acknowledgement[] = [];
-  /** Answers to writes that were errors while the connection lived, with their texts. */
+  /** Status and message of each write that failed while the connection was open. */
   readonly errors: string[] = [];
   readonly #client: RawClient;
   readonly #ledger: Ledger;
@@ -51,13 +51,13 @@ export class RecordedLoad {
     ledger: Ledger;
     random: SeededRandom;
     writers: number;
-    /** False: no watcher, whose open stream would delay a stop in good order. */
+    /** Set to false to omit the watcher, whose open stream would delay a graceful shutdown. */
     watches?: boolean;
   }): Promise<RecordedLoad> {
     return new RecordedLoad(await RawClient.connect({ port: options.port }), options);
   }
 
-  /** Resolves when `count` writes are acknowledged in all, or the connection has ended. */
+  /** Resolves when a total of `count` writes are acknowledged or the connection closes. */
   async acknowledged(count: number): Promise<void> {
     while (this.acknowledgements.length < count && this.#client.connection.isOpen) {
       await new Promise<void>((resolve) => {
@@ -66,7 +66,7 @@ export class RecordedLoad {
     }
   }
 
-  /** No more requests; resolves when those on their way are answered or lost. */
+  /** Stops sending requests. Resolves when those in flight have completed or failed. */
   async stop(): Promise<void> {
     this.#isRunning = false;
     await Promise.all(this.#workers);

@@ -1,6 +1,6 @@
 /**
- * SIGTERM and SIGINT under load: the member stops in good order and then ends by that very signal;
- * what it acknowledged is there afterwards; a second signal changes nothing.
+ * SIGTERM and SIGINT under load. The member shuts down gracefully and then terminates with the same
+ * signal. Acknowledged writes survive, and a second signal has no effect. See
  * docs/spec/etcd-command.md 8.2 and 8.3.
  */
 
@@ -23,9 +23,11 @@ import { RecordedLoad } from "./recorded-load.ts";
 import { SystemCallFaults } from "./system-call-faults.ts";
 
 const SEED = 90_125;
-/** Without an open stream nothing has to be waited for. */
+/** Shutdown time limit if there is no open stream to wait for. */
 const QUICK_STOP_LIMIT_MS = 3_000;
-/** Requests may take 5 s and two election timeouts; then what is open is cut. */
+/**
+ * Shutdown grace period: 5 s plus two election timeouts. Requests still open after it are aborted.
+ */
 const GRACE_MS = 7_000;
 
 const command = kvorumServer();
@@ -35,7 +37,7 @@ type Signal = "SIGTERM" | "SIGINT";
 
 interface Stop {
   readonly name: string;
-  /** The first one decides; the others follow while the member stops. */
+  /** The first signal triggers the shutdown; the others are sent while it is in progress. */
   readonly signals: readonly [Signal, ...Signal[]];
   readonly watches: boolean;
   readonly limitMs: number;
@@ -58,7 +60,9 @@ const stops: readonly Stop[] = [
   },
 ];
 
-test("a stop by a signal under load loses nothing and ends by that signal", { skip }, async (t) => {
+test("a signal under load loses no data, and the member terminates with that signal", {
+  skip,
+}, async (t) => {
   t.diagnostic(`seed ${SEED}`);
   const random = new SeededRandom(SEED);
   const ledger = new Ledger();
@@ -93,7 +97,7 @@ test("a stop by a signal under load loses nothing and ends by that signal", { sk
   }
 });
 
-test("a stop waits for writes whose sync is slow", {
+test("shutdown waits for writes with a slow fsync", {
   skip: skip || skipWithout("strace"),
 }, async (t) => {
   t.diagnostic(`seed ${SEED}`);
@@ -123,14 +127,14 @@ test("a stop waits for writes whose sync is slow", {
   await checkMember(client, { ledger, compaction, leases: [], random });
 });
 
-test("a shell sees 143 and 130", { skip }, async () => {
+test("a shell sees exit codes 143 and 130", { skip }, async () => {
   for (const [name, code] of [
     ["TERM", 143],
     ["INT", 130],
   ] as const) {
     using directory = TemporaryDirectory.create({ name: "shell" });
     const [clientPort, peerPort] = await freePorts(2);
-    // The shell waits for readiness, signals, and reports what it saw.
+    // The shell waits until the member is ready, signals it, and exits with its status.
     const script = `
       "$@" >"$0/log" 2>&1 &
       member=$!
@@ -156,7 +160,7 @@ test("a shell sees 143 and 130", { skip }, async () => {
   }
 });
 
-test("the end of the terminal ends a member, but not under nohup", { skip }, async () => {
+test("SIGHUP stops a member, except under nohup", { skip }, async () => {
   for (const launcher of [[], ["nohup"]]) {
     const [program, ...args] = [...launcher, ...command!.argv];
     await using member = await MemberProcess.start({
@@ -183,7 +187,7 @@ async function signal(
   const pid = member.pid!;
   const [first, ...rest] = signals;
   process.kill(pid, first!);
-  // Of two that wait, the kernel delivers the one with the lower number first.
+  // If two signals are pending, the kernel delivers the lower-numbered one first.
   const seenBefore = member.output.length;
   while (
     rest.length > 0 &&

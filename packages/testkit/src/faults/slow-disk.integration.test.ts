@@ -1,7 +1,7 @@
 /**
- * A disk whose syncs take long: nothing is acknowledged before its sync has returned, and meanwhile
- * reads, health and ticks go on, because the syncs move to the thread pool.
- * docs/spec/reliability.md 4 (slow disk).
+ * A disk with slow fsyncs. No write is acknowledged before its fsync returns. Reads, health checks
+ * and ticks continue, because the fsyncs move to the thread pool. See docs/spec/reliability.md 4
+ * (slow disk).
  */
 
 import assert from "node:assert/strict";
@@ -22,10 +22,10 @@ import { SystemCallFaults } from "./system-call-faults.ts";
 const SEED = 4711;
 const LOG = "member/wal/0000000000000000-0000000000000000.wal";
 const STORE = "member/snap/kvorum.mdb";
-/** Nine of ten probes must be answered within this, on a machine that does other things too. */
+/** Limit on the 90th-percentile probe latency. Allows for other load on the host. */
 const PROBE_LIMIT_MS = 80;
 const LEASE_TTL_SECONDS = 2;
-/** strace itself delays a call a little less than it was told to. */
+/** strace delays a call slightly less than requested. */
 const TIMER_SLACK_MS = 5;
 
 const command = kvorumServer();
@@ -41,7 +41,7 @@ for (const delayMs of [100, 500]) {
     await using member = await MemberProcess.start({ command: command! });
     {
       await using tracer = await slowSyncs(member, { file: LOG, delayMs });
-      // The first slow sync is met unprepared: it still blocks the member's own thread.
+      // The member does not expect the first slow fsync, so that one still blocks its main thread.
       const first = await RecordedLoad.start({
         port: member.clientPort,
         ledger,
@@ -100,7 +100,9 @@ for (const delayMs of [100, 500]) {
   });
 }
 
-test("store syncs of 500 ms delay no write, because the log decides", { skip }, async (t) => {
+test("store syncs of 500 ms do not delay writes, which wait only for the WAL", {
+  skip,
+}, async (t) => {
   t.diagnostic(`seed ${SEED}`);
   const random = new SeededRandom(SEED);
   const ledger = new Ledger();
@@ -143,7 +145,10 @@ function slowSyncs(
   });
 }
 
-/** Asks for health and reads, linearizable and not, one after the other; how long each took. */
+/**
+ * Repeats health checks, linearizable reads and serializable reads in sequence and records their
+ * latencies.
+ */
 function probe(port: number): { stop: () => Promise<number[]> } {
   const latenciesMs: number[] = [];
   let isRunning = true;

@@ -1,4 +1,7 @@
-/** What an operator sees when the store is corrupt or cannot be opened, and in its routine log lines. */
+/**
+ * Tests the errors that an operator sees if the store is corrupt or cannot be opened, and the
+ * store's routine log lines.
+ */
 
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,10 +1,10 @@
 /**
- * Errors and delays injected into the system calls of a running member, by `strace` attached to it.
- * docs/spec/reliability.md 6.
+ * Injects errors and delays into the system calls of a running member by attaching `strace` to it.
+ * See docs/spec/reliability.md 6.
  *
- * Only calls on the given files are touched, so that a fault of the log does not hit the store or
- * a socket. strace counts `when=` for each thread; a fault at its first call strikes wherever that
- * call is made. The tracer ends with the member, or when it is detached.
+ * Only calls on the given files are affected, so that a WAL fault does not hit the store or a
+ * socket. strace counts `when=` per thread, so a first-call fault fires on any thread that makes
+ * the call. The tracer exits when the member does or when it is detached.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -15,18 +15,18 @@ import { TemporaryDirectory } from "../process/temporary-directory.ts";
 import { HANG_LIMIT_MS } from "../process/time-limits.ts";
 
 export interface InjectedFault {
-  /** Wall time in milliseconds at which the call was entered. */
+  /** Wall-clock time at which the call was entered, in milliseconds. */
   readonly atMs: number;
-  /** As strace prints it. */
+  /** The call as printed by strace. */
   readonly text: string;
 }
 
 export interface FaultPlan {
   /** Names of system calls, such as `fdatasync` or `pwrite64,pwritev`. */
   readonly calls: string;
-  /** What strace's `inject=` takes behind the names: `error=EIO:when=1`. */
+  /** The part of strace's `inject=` option after the call names, such as `error=EIO:when=1`. */
   readonly effect: string;
-  /** Only calls on these files; none for all calls. */
+  /** Restricts the fault to calls on these files. If omitted, all calls are affected. */
   readonly paths?: readonly string[];
 }
 
@@ -38,10 +38,13 @@ function filter(plan: FaultPlan): string[] {
   ];
 }
 
-/** Of standard output or error, by koffi when a process ends. A member loads that on a busy machine. */
+/**
+ * Matches the fsync of stdout or stderr that koffi performs at process exit. A member loads koffi
+ * on a busy host.
+ */
 const STREAM_SYNC = /^fsync\([12]\)/;
 
-/** The faults that a log of strace tells of, in its order. */
+/** Returns the injected faults recorded in a strace log, in order. */
 function readFaults(logPath: string): InjectedFault[] {
   const faults: InjectedFault[] = [];
   for (const line of readFileSync(logPath, "utf8").split("\n")) {
@@ -68,7 +71,7 @@ export class SystemCallFaults {
     });
   }
 
-  /** Resolves when every thread of the process is traced. @throws Error when that fails. */
+  /** Resolves when every thread of the process is traced. @throws Error if strace cannot attach. */
   static async attach(pid: number, plan: FaultPlan): Promise<SystemCallFaults> {
     const directory = TemporaryDirectory.create({ name: "strace" });
     const logPath = join(directory.path, "trace.log");
@@ -94,12 +97,12 @@ export class SystemCallFaults {
     return faults;
   }
 
-  /** What was injected so far; complete once the tracer has ended. */
+  /** Returns the faults injected so far. The list is complete once the tracer has exited. */
   faults(): InjectedFault[] {
     return readFaults(this.#logPath);
   }
 
-  /** Lets the process go on without faults, if it still runs, and forgets the log. */
+  /** Detaches from the process, if it is still running, and deletes the trace log. */
   async detach(): Promise<void> {
     this.#tracer.kill("SIGINT");
     await this.#ended;
@@ -112,8 +115,9 @@ export class SystemCallFaults {
 }
 
 /**
- * A command whose next starts meet faults from their first system call on, or none, as a file
- * says that can be changed between them. The member stays this process's own child.
+ * Wraps a command so that faults can be injected from its first system call. The plan is read from
+ * a file at each start and can be changed or cleared between starts. The member remains a direct
+ * child of this process.
  */
 export class StartFaults {
   readonly command: ServerCommand;
@@ -123,12 +127,12 @@ export class StartFaults {
   constructor(command: ServerCommand) {
     this.#plan = join(this.#directory.path, "plan");
     this.set(null);
-    // -D makes the tracer a bystander, not the parent.
+    // With -D, the tracer runs detached instead of being the member's parent.
     const script = 'test -s "$0" && exec strace -D -f -o /dev/null $(cat "$0") "$@"; exec "$@"';
     this.command = { ...command, argv: ["sh", "-c", script, this.#plan, ...command.argv] };
   }
 
-  /** The faults of the starts that follow; null for none. */
+  /** Sets the faults for subsequent starts, or clears them if `plan` is null. */
   set(plan: FaultPlan | null): void {
     writeFileSync(this.#plan, plan === null ? "" : filter(plan).join(" "));
   }

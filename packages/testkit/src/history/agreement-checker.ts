@@ -1,4 +1,7 @@
-/** P9 at the end of a run: members that hash the same revision after the same compaction agree. */
+/**
+ * Checks P9 at the end of a run: members with the same revision and compact revision must have the
+ * same hash.
+ */
 
 import type { MemberHash } from "./history.ts";
 import type { Violation } from "./violation.ts";

@@ -8,9 +8,9 @@ import { simulateHistory } from "./testing/simulated-cluster.ts";
 import { workloadProfiles } from "./workload.ts";
 
 const SEEDS = Array.from({ length: 12 }, (_, i) => i + 1);
-/** Histories that each broken promise is tried on. */
+/** Number of histories into which each violation is injected. */
 const ENOUGH = 3;
-/** Some promises can be broken in few histories only. */
+/** Maximum number of seeds to try. Some violations can be injected into only a few histories. */
 const MOST_SEEDS = 80;
 const ALL = { deliveredThrough: 1_000_000 };
 
@@ -31,7 +31,7 @@ function simulated(
 
 const valid = new Map<string, History>();
 
-/** A fresh copy of a history that was found valid. */
+/** Returns a fresh copy of a valid history. */
 function validHistory(seed: number, hasFaults: boolean): History {
   const key = `${seed} ${hasFaults}`;
   let history = valid.get(key);
@@ -43,7 +43,7 @@ function validHistory(seed: number, hasFaults: boolean): History {
 }
 
 for (const hasFaults of [true, false]) {
-  test(`checkHistory() finds nothing in valid histories ${hasFaults ? "with" : "without"} faults`, () => {
+  test(`checkHistory() accepts valid histories ${hasFaults ? "with" : "without"} faults`, () => {
     for (const seed of SEEDS) {
       const { violations, figures } = checkHistory(validHistory(seed, hasFaults), ALL);
       assert.deepEqual(violations, [], `seed ${seed}: ${violationsText(violations)}`);
@@ -53,7 +53,7 @@ for (const hasFaults of [true, false]) {
   });
 }
 
-test("checkHistory() finds nothing in valid histories without logs, and settles most of them", () => {
+test("checkHistory() accepts valid histories without logs and resolves most revisions", () => {
   let revisionsCount = 0;
   let unsettledCount = 0;
   for (const seed of SEEDS) {
@@ -82,6 +82,6 @@ for (const { name, kinds, apply } of brokenPromises) {
         );
       }
     }
-    assert.ok(appliedCount > 0, "no seed offered a place to break the promise");
+    assert.ok(appliedCount > 0, "the violation could not be injected with any seed");
   });
 }

@@ -1,4 +1,4 @@
-/** All checkers that a recorded history allows, in one call. */
+/** Runs every checker that applies to a recorded history. */
 
 import { checkAgreement } from "./agreement-checker.ts";
 import type { History } from "./history.ts";
@@ -20,7 +20,10 @@ export interface CheckReport {
   readonly figures: RevisionOrderReport["figures"];
 }
 
-/** Revision order, watches, leases, locks, lists and agreement. No violations: nothing was found. */
+/**
+ * Checks revision order, watches, leases, locks, lists and agreement, and returns any violations
+ * found.
+ */
 export function checkHistory(history: History, options: CheckOptions = {}): CheckReport {
   const report = checkRevisionOrder(history, options);
   const violations = [
@@ -34,7 +37,7 @@ export function checkHistory(history: History, options: CheckOptions = {}): Chec
   return { violations, figures: report.figures };
 }
 
-/** One line a violation, for a failing test. */
+/** Formats violations one per line, for a test failure message. */
 export function violationsText(violations: readonly Violation[]): string {
   return violations.map(({ promise, kind, text }) => `${promise} ${kind}: ${text}`).join("\n");
 }

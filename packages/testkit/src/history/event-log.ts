@@ -1,6 +1,6 @@
 /**
- * The events of every revision, merged from what the members hold in the end and from watches over
- * all keys. Where two sources tell different things of one revision, members differ (P4, P9).
+ * The events of every revision, merged from the members' final logs and from watches on all keys.
+ * If two sources disagree about a revision, the members have diverged (P4, P9).
  */
 
 import type { mvccpb } from "@kvorum/proto";
@@ -11,11 +11,11 @@ import type { Violation } from "./violation.ts";
 
 const MAX_VIOLATIONS = 20;
 
-/** Revisions with their events; those that no source tells are missing. */
+/** Maps revisions to their events. Revisions that no source reported are absent. */
 export class EventLog {
   readonly #events: (readonly LoggedEvent[] | undefined)[] = [];
 
-  /** The highest revision with known events; 0 for none. */
+  /** The highest revision with known events, or 0 if there is none. */
   get lastRevision(): number {
     return Math.max(0, this.#events.length - 1);
   }
@@ -30,7 +30,7 @@ export class EventLog {
   }
 }
 
-/** What all sources of a history agree on, and where they do not. */
+/** Merges all event sources of a history into one log and reports conflicts as violations. */
 export function mergeLogs(history: History): { log: EventLog; violations: Violation[] } {
   const log = new EventLog();
   const violations: Violation[] = [];
@@ -74,7 +74,10 @@ export function mergeLogs(history: History): { log: EventLog; violations: Violat
   return { log, violations };
 }
 
-/** As eventsDifference, without making anything: most sources agree. */
+/**
+ * Same comparison as eventsDifference, but without allocating. This is the fast path, since most
+ * sources agree.
+ */
 function isSame(known: readonly LoggedEvent[], events: readonly mvccpb.Event[]): boolean {
   return (
     known.length === events.length &&
@@ -104,7 +107,10 @@ function gaps(committed: CommittedLog): Violation[] {
   ];
 }
 
-/** The revisions that a watch over all keys without filters was told, each as it came first. */
+/**
+ * Returns the events, by revision, that an unfiltered watch on all keys received. The first
+ * delivery of a revision wins.
+ */
 function completeRevisions(watch: Watch): Map<number, mvccpb.Event[]> {
   const complete = new Map<number, mvccpb.Event[]>();
   for (const { request, receipts } of watch.segments) {
@@ -118,7 +124,7 @@ function completeRevisions(watch: Watch): Map<number, mvccpb.Event[]> {
         else events.push(event);
       }
     }
-    // A broken stream may have cut the last revision in two fragments.
+    // A stream may have failed between two fragments of the last revision.
     if (receipts.at(-1)?.response.fragment === true) {
       const revision = receipts.at(-1)!.response.events.at(-1)?.kv?.modRevision ?? 0;
       own.delete(revision);

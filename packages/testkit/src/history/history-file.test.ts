@@ -20,7 +20,7 @@ test("HistoryReader returns what historyLines() wrote", () => {
   }
 });
 
-test("HistoryReader names the line when the file is no history", () => {
+test("HistoryReader reports the line number if the file is not a valid history", () => {
   const history = simulateHistory({ seed: 1, operationsCount: 20, profiles: ["plain"] });
   const [form, first] = [...historyLines(history)] as [string, string];
   const broken: readonly [string[], RegExp][] = [

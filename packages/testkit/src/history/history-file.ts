@@ -1,11 +1,11 @@
 /**
- * A history as lines of JSON, so that a run of real processes can be kept, looked at and checked
- * again. The first line names the form; then one line for each operation, watch segment, watch
- * receipt, log, revision and hash, in an order in which each line refers only to earlier ones.
+ * Serializes a history as JSON lines, so that a run of real processes can be saved, inspected and
+ * checked again. The first line identifies the format. It is followed by one line per operation,
+ * watch segment, watch receipt, log, revision and hash. Each line refers only to earlier lines.
  *
- * Messages carry the fields that are not zero under their JSON names; bytes are latin1 text and
- * 64-bit identifiers are decimal text. Reading trusts nothing: a line that is not of this form is
- * an error with its number. Files are opened elsewhere.
+ * Messages contain their non-zero fields under their JSON names. Bytes are encoded as latin1
+ * strings and 64-bit IDs as decimal strings. The reader validates all input and reports a malformed
+ * line with its line number. This module does no file I/O.
  */
 
 import { bytesToLatin1, latin1ToBytes } from "@kvorum/base";
@@ -29,7 +29,7 @@ import {
 
 const FORM = { type: "history", form: 1 };
 
-/** A file that is no history. */
+/** Thrown if a file is not a valid history. */
 export class HistoryFormError extends Error {
   override readonly name = "HistoryFormError";
 }
@@ -52,7 +52,7 @@ const outcomes: readonly Outcome[] = ["open", "done", "refused", "unknown"];
 
 // -- writing
 
-/** The lines of a history, without line ends. */
+/** Yields the lines of a history, without line terminators. */
 export function* historyLines(history: History): Generator<string> {
   yield JSON.stringify(FORM);
   for (const { request, answer, ...rest } of history.operations) {
@@ -127,7 +127,7 @@ function isZero(value: unknown): boolean {
 
 // -- reading
 
-/** Takes lines one by one. */
+/** Parses a history file line by line. */
 export class HistoryReader {
   readonly #history = emptyHistory();
   #linesCount = 0;
@@ -149,7 +149,7 @@ export class HistoryReader {
     }
   }
 
-  /** The whole history, when all lines were taken. @throws HistoryFormError */
+  /** Returns the history. Call it after the last line. @throws HistoryFormError */
   end(): History {
     if (this.#linesCount === 0) throw new HistoryFormError("an empty file is no history");
     return this.#history;

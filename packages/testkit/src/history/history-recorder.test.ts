@@ -7,7 +7,7 @@ import { resumeRevision } from "./watch-checker.ts";
 const where = { client: 1, member: "m1", nowMs: 5 };
 const put = { method: "Put", request: etcdserverpb.createPutRequest() } as const;
 
-test("HistoryRecorder gives each operation one outcome, decided by the error table", () => {
+test("HistoryRecorder assigns each operation one outcome, based on the error table", () => {
   const recorder = new HistoryRecorder();
   const done = recorder.call(put, where);
   const refused = recorder.callAny(put, where);
@@ -40,13 +40,13 @@ test("HistoryRecorder gives each operation one outcome, decided by the error tab
   ]);
 });
 
-test("errorCodeOf() needs status and text to be those of the table", () => {
+test("errorCodeOf() requires both status and message to match the error table", () => {
   const { status, text } = errorTable.Compacted;
   assert.equal(errorCodeOf({ status, message: text }), "Compacted");
   assert.equal(errorCodeOf({ status: 14, message: text }), null);
 });
 
-test("HistoryRecorder keeps the segments of a watch, which resumes behind what it saw", () => {
+test("HistoryRecorder records watch segments, and a watch resumes after the last revision seen", () => {
   const recorder = new HistoryRecorder();
   const request = { ...etcdserverpb.createWatchCreateRequest(), startRevision: 3 };
   const watch = recorder.watch(request, where);

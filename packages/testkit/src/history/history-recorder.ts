@@ -1,10 +1,10 @@
 /**
- * Writes a history down while it happens. All clients of a run share one recorder, whose calls give
- * the order of everything; times in milliseconds are passed in.
+ * Records a history during a run. All clients share one recorder, and the order of calls to it
+ * defines the total order of events. The caller passes in times, in milliseconds.
  *
- * Duties of the harness: `call` before the request leaves, `done` or `failed` after the answer is
- * decoded and before the client acts on it, and never both. Messages are kept: bytes must not be
- * views of buffers that are written again.
+ * The harness must invoke `call` before sending a request. It must invoke either `done` or
+ * `failed`, never both, after decoding the response and before the client acts on it. Messages are
+ * retained, so their bytes must not be views of reused buffers.
  */
 
 import { assert } from "@kvorum/base";
@@ -30,7 +30,7 @@ const codesByError = new Map<string, ErrorCode>(
   ]),
 );
 
-/** The code of an error as it came over the wire; null when it is none of the table. */
+/** Returns the code of an error received over the wire, or null if it is not in the error table. */
 export function errorCodeOf(error: { status: number; message: string }): ErrorCode | null {
   return codesByError.get(`${error.status} ${error.message}`) ?? null;
 }
@@ -39,7 +39,7 @@ export class HistoryRecorder {
   readonly history: History = emptyHistory();
   #sequence = 0;
 
-  /** The request is about to be sent. */
+  /** Records that a request is about to be sent. */
   call<M extends Method>(
     call: { readonly method: M; readonly request: Messages[M]["request"] },
     where: { readonly client: number; readonly member: string; readonly nowMs: number },
@@ -63,7 +63,7 @@ export class HistoryRecorder {
     return operation;
   }
 
-  /** As `call`, for a request whose method is known only at run time. */
+  /** Like `call`, for a request whose method is known only at run time. */
   callAny(
     call: Call,
     where: { readonly client: number; readonly member: string; readonly nowMs: number },
@@ -74,7 +74,7 @@ export class HistoryRecorder {
     ) as Operation;
   }
 
-  /** The answer came. */
+  /** Records a successful response. */
   done<M extends Method>(
     operation: OperationOf<M>,
     response: Messages[M]["answer"],
@@ -84,12 +84,15 @@ export class HistoryRecorder {
     operation.answer = response;
   }
 
-  /** As `done`, for an answer whose method is known only at run time. */
+  /** Like `done`, for a response whose method is known only at run time. */
   doneAny(operation: Operation, response: object, nowMs: number): void {
     this.done(operation as OperationOf<"Put">, response as etcdserverpb.PutResponse, nowMs);
   }
 
-  /** The request failed; the error table decides between `refused` and `unknown`. */
+  /**
+   * Records a failed request. The error table determines whether the outcome is `refused` or
+   * `unknown`.
+   */
   failed(operation: Operation, error: { status: number; message: string }, nowMs: number): void {
     const code = errorCodeOf(error);
     const isRefused = code !== null && errorTable[code].outcome === "did not happen";
@@ -98,19 +101,25 @@ export class HistoryRecorder {
     operation.reason = `${error.status} ${error.message}`;
   }
 
-  /** Nothing is known of the request any more: connection gone, client gave up, member killed. */
+  /**
+   * Records an unknown outcome: the connection was lost, the client aborted, or the member was
+   * killed.
+   */
   unknown(operation: Operation, reason: string, nowMs: number): void {
     this.#end(operation, "unknown", nowMs);
     operation.reason = reason;
   }
 
-  /** The request surely never left this process, such as when no connection could be made. */
+  /**
+   * Records that the request definitely never left this process, for example because connecting
+   * failed.
+   */
   notSent(operation: Operation, reason: string, nowMs: number): void {
     this.#end(operation, "refused", nowMs);
     operation.reason = reason;
   }
 
-  /** A create request is about to be sent, on a first stream. */
+  /** Records that the first create request of a watch is about to be sent. */
   watch(
     request: etcdserverpb.WatchCreateRequest,
     where: { readonly client: number; readonly member: string; readonly nowMs: number },
@@ -121,7 +130,7 @@ export class HistoryRecorder {
     return watch;
   }
 
-  /** The watch goes on, with a new create request, perhaps on another member. */
+  /** Records that a watch resumes with a new create request, possibly on another member. */
   resumeWatch(
     watch: Watch,
     request: etcdserverpb.WatchCreateRequest,
@@ -142,14 +151,17 @@ export class HistoryRecorder {
     return segment;
   }
 
-  /** A response for the watch's current segment: created, events, progress or canceled. */
+  /** Records a response on the watch's current segment: created, events, progress or canceled. */
   watchResponse(watch: Watch, response: etcdserverpb.WatchResponse, nowMs: number): void {
     const segment = watch.segments.at(-1)!;
     assert(segment.endReason === null, "a response after the end of its watch segment");
     segment.receipts.push({ receivedAt: this.#sequence++, receivedMs: nowMs, response });
   }
 
-  /** The current segment gets nothing more: stream broken, canceled, member killed. */
+  /**
+   * Closes the current segment because the stream failed, the watch was canceled, or the member was
+   * killed.
+   */
   watchEnded(watch: Watch, reason: string): void {
     const segment = watch.segments.at(-1)!;
     if (segment.endReason !== null) return;
@@ -157,7 +169,7 @@ export class HistoryRecorder {
     segment.endedAt = this.#sequence++;
   }
 
-  /** What a member holds when all is over. */
+  /** Records a member's committed log at the end of the run. */
   committed(log: CommittedLog): void {
     this.history.committedLogs.push(log);
   }
@@ -166,7 +178,7 @@ export class HistoryRecorder {
     this.history.hashes.push(hash);
   }
 
-  /** Operations that never ended become unknown; open watches stay open. */
+  /** Marks unfinished operations as unknown and returns the history. Open watches stay open. */
   finish(nowMs: number): History {
     for (const operation of this.history.operations) {
       if (operation.outcome === "open") this.unknown(operation, "the run ended", nowMs);

@@ -1,19 +1,22 @@
 /**
- * What many clients did to a cluster and what they saw, as plain data. The simulator and the
- * harness of real processes record it; the checkers beside this file judge it. Nothing here reads a
- * clock: times come with the records.
+ * The requests that clients sent to a cluster and the responses that they received, as plain data.
+ * The simulator and the real-process harness record histories, and the checkers in this directory
+ * validate them. Nothing here reads a clock; times are part of the records.
  *
- * An operation is one request that was sent once. A client that retries records each attempt as an
- * operation of its own, otherwise "at most once" could not be checked.
+ * An operation is one request, sent once. A client that retries records each attempt as a separate
+ * operation, since at-most-once execution could not be checked otherwise.
  *
- * `calledAt`, `endedAt` and `receivedAt` are places in one total order of everything the recorder
- * was told: A ended before B began exactly when `A.endedAt < B.calledAt`. Milliseconds are of one
- * monotonic clock of the run (simulated or real) and only decide about leases.
+ * `calledAt`, `endedAt` and `receivedAt` are positions in the total order of all recorded events: A
+ * finished before B started if and only if `A.endedAt < B.calledAt`. Millisecond times come from
+ * one monotonic clock per run (simulated or real) and are used only for lease checks.
  */
 
 import type { ErrorCode, etcdserverpb, mvccpb } from "@kvorum/proto";
 
-/** Request and answer of each recorded method. Lease keep-alive is one message each way. */
+/**
+ * Request and response types of each recorded method. A lease keep-alive is one message in each
+ * direction.
+ */
 export interface Messages {
   Range: { request: etcdserverpb.RangeRequest; answer: etcdserverpb.RangeResponse };
   Put: { request: etcdserverpb.PutRequest; answer: etcdserverpb.PutResponse };
@@ -43,42 +46,47 @@ export interface Messages {
 
 export type Method = keyof Messages;
 
-/** A request that is still to be sent. Decoded messages: every field is present. */
+/** A request that has not been sent yet. Messages are in decoded form, with every field present. */
 export type Call = {
   [M in Method]: { readonly method: M; readonly request: Messages[M]["request"] };
 }[Method];
 
 /**
- * `open`: not ended yet. `done`: answered. `refused`: failed with an error that says it surely did
- * not happen. `unknown`: may have happened, now or later (time-out, connection lost, crash).
+ * The outcome of an operation.
+ * - `open`: still in flight.
+ * - `done`: succeeded.
+ * - `refused`: failed with an error that guarantees it had no effect.
+ * - `unknown`: may have taken effect, or may do so later (timeout, lost connection, crash).
  */
 export type Outcome = "open" | "done" | "refused" | "unknown";
 
 export interface OperationOf<M extends Method> {
-  /** Its place in History.operations. */
+  /** Index in History.operations. */
   readonly id: number;
   readonly client: number;
-  /** The member that was asked, by the harness's name. */
+  /** The harness's name for the member that the request was sent to. */
   readonly member: string;
   readonly method: M;
   readonly request: Messages[M]["request"];
   readonly calledAt: number;
   readonly calledMs: number;
-  /** Null exactly while the outcome is `open`. */
+  /** Null if and only if the outcome is `open`. */
   endedAt: number | null;
   endedMs: number | null;
   outcome: Outcome;
-  /** Not null exactly when the outcome is `done`. */
+  /** The response. Non-null if and only if the outcome is `done`. */
   answer: Messages[M]["answer"] | null;
-  /** The error that ended it, where it is one of the table. */
+  /** The code of the error that the operation failed with, if it is in the error table. */
   errorCode: ErrorCode | null;
-  /** For readers: the error's text or what the harness did; empty when done. */
+  /**
+   * Human-readable cause of failure: the error message or the harness's action. Empty on success.
+   */
   reason: string;
 }
 
 export type Operation = { [M in Method]: OperationOf<M> }[Method];
 
-/** One response of a watch stream, as it came. */
+/** One response on a watch stream, as received. */
 export interface WatchReceipt {
   readonly receivedAt: number;
   readonly receivedMs: number;
@@ -86,39 +94,40 @@ export interface WatchReceipt {
 }
 
 /**
- * One watcher on one stream of one member, from its create request to the end of either. A
- * progress response for the whole stream (watch id -1) is recorded with every watcher on it.
+ * One watcher on one stream of one member, from its create request until the watcher is canceled or
+ * the stream closes. A stream-wide progress response (watch ID -1) is recorded for every watcher on
+ * the stream.
  */
 export interface WatchSegment {
   readonly member: string;
-  /** As sent, so with the start revision of the resumption. */
+  /** The create request as sent. For a resumed watch, its start revision is the resume point. */
   readonly request: etcdserverpb.WatchCreateRequest;
   readonly calledAt: number;
   readonly calledMs: number;
   readonly receipts: WatchReceipt[];
-  /** Why nothing more came; null: still open when the run ended. */
+  /** Why the segment closed, or null if it was still open at the end of the run. */
   endReason: string | null;
   endedAt: number | null;
 }
 
-/** What one client wanted to watch, over all its resumptions. */
+/** One client's logical watch, across all its resumptions. */
 export interface Watch {
-  /** Its place in History.watches. */
+  /** Index in History.watches. */
   readonly id: number;
   readonly client: number;
-  /** At least one; each resumption adds one. */
+  /** Never empty; each resumption adds a segment. */
   readonly segments: WatchSegment[];
 }
 
-/** All events of one revision, in order; previous values are not looked at. */
+/** All events of one revision, in order. Their previous values are ignored. */
 export interface CommittedRevision {
   readonly revision: number;
   readonly events: readonly mvccpb.Event[];
 }
 
 /**
- * What one member holds in the end (or a recording watcher over all keys saw): every revision from
- * `fromRevision` to `toRevision`, both inclusive, none missing.
+ * A member's final log, or the events received by a recording watcher on all keys. Contains every
+ * revision from `fromRevision` to `toRevision` inclusive, without gaps.
  */
 export interface CommittedLog {
   readonly member: string;
@@ -127,7 +136,7 @@ export interface CommittedLog {
   readonly revisions: readonly CommittedRevision[];
 }
 
-/** An answer to HashKV. */
+/** A HashKV response. */
 export interface MemberHash {
   readonly member: string;
   /** The hashed revision. */
@@ -137,10 +146,10 @@ export interface MemberHash {
 }
 
 export interface History {
-  /** In the order of their calls. */
+  /** All operations, in call order. */
   readonly operations: Operation[];
   readonly watches: Watch[];
-  /** As many as the harness could read at the end; may be none. */
+  /** The logs that the harness could read at the end of the run. May be empty. */
   readonly committedLogs: CommittedLog[];
   readonly hashes: MemberHash[];
 }

@@ -1,7 +1,7 @@
 /**
- * The state that a replay has reached, as far as the history tells it: the reference model, and the
- * keys about which it may be wrong, because a revision was not told. These count as unsure until
- * something shows them.
+ * The current state of a replay, to the extent that the history determines it. Holds the reference
+ * model and the set of "unsure" keys, which an unknown revision may have changed. A key stays
+ * unsure until a response or event reveals its value.
  */
 
 import type { etcdserverpb, mvccpb } from "@kvorum/proto";
@@ -13,9 +13,9 @@ import { eventsDifference } from "./response-difference.ts";
 
 export class KnownState {
   readonly model: ReferenceModel;
-  /** The events of every settled revision. */
+  /** The events of every revision whose content is known. */
   readonly log = new EventLog();
-  /** Revisions whose content stayed unknown. */
+  /** Number of revisions whose content is unknown. */
   unsettledCount = 0;
   readonly #unsure = new Set<string>();
 
@@ -27,34 +27,36 @@ export class KnownState {
     return this.#unsure.size === 0;
   }
 
-  /** What the request would do now. */
+  /** Returns the events that `operation` would produce in the current state. */
   effectOf(operation: Operation): readonly LoggedEvent[] {
     const { events } = this.model.evaluate(operation, null);
     this.model.undo();
     return events;
   }
 
-  /** Whether the request would have just these events now. */
+  /** Whether `operation` would produce exactly `events` in the current state. */
   wouldMake(operation: Operation, events: readonly LoggedEvent[]): boolean {
     const due = this.effectOf(operation);
     return due.length > 0 && eventsDifference(due, events) === null;
   }
 
-  /** What the end of the lease would do now. */
+  /** Returns the events that revoking `lease` would produce in the current state. */
   effectOfEnd(lease: bigint): readonly LoggedEvent[] {
     const events = this.model.endLease(lease);
     this.model.undo();
     return events;
   }
 
-  /** The lease of the first key that goes; 0 if the revision is not made of deletions. */
+  /**
+   * Returns the lease of the first deleted key, or 0 if `events` does not start with a deletion.
+   */
   leaseOf(events: readonly LoggedEvent[]): bigint {
     const first = events[0];
     if (first === undefined || first.type !== DELETE) return 0n;
     return this.model.get(first.name)?.lease ?? 0n;
   }
 
-  /** Whether the events are the end of the lease: all its keys go. */
+  /** Whether `events` delete exactly the keys of `lease`, as its expiry or revocation would. */
   isEndOf(lease: bigint, events: readonly LoggedEvent[]): boolean {
     const names = this.model.namesOf(lease);
     return (
@@ -64,9 +66,9 @@ export class KnownState {
     );
   }
 
-  /** Carries out what is known to have happened at a revision. */
+  /** Applies the known events of a revision. */
   adopt(revision: number, events: readonly LoggedEvent[]): void {
-    // The previous values come from this state, not from who told the events.
+    // Take the previous values from this state, not from the source of the events.
     const settled = events.map((event): LoggedEvent => {
       const previous = this.model.get(event.name) ?? null;
       return { type: event.type, name: event.name, kv: event.kv, previous };
@@ -77,7 +79,10 @@ export class KnownState {
     for (const { name } of events) this.#unsure.delete(name);
   }
 
-  /** Leaves a revision open that may have changed the keys `names`, `shown` being all that is known. */
+  /**
+   * Records an unknown revision that may have changed the keys in `names`. `shown` holds the only
+   * values known for it.
+   */
   leaveOpen(names: ReadonlySet<string>, shown: ReadonlyMap<string, mvccpb.KeyValue>): void {
     this.unsettledCount++;
     for (const name of names) this.#unsure.add(name);
@@ -88,7 +93,7 @@ export class KnownState {
     return events.some(({ name }) => this.#unsure.has(name));
   }
 
-  /** Whether the answer or the effect of a request depends on unsure keys. */
+  /** Whether the response or effect of `operation` depends on unsure keys. */
   isUnsureFor(operation: Operation): boolean {
     if (this.isSure) return false;
     let isUnsure = operation.method === "LeaseRevoke";
@@ -107,8 +112,8 @@ export class KnownState {
   }
 
   /**
-   * Takes the unsure keys of a range from its answer.
-   * @returns false where the answer does not show them whole.
+   * Resolves the unsure keys in a range from its response.
+   * @returns false if the response does not contain their full state.
    */
   learnFromRange(
     request: etcdserverpb.RangeRequest,
@@ -127,14 +132,16 @@ export class KnownState {
     return true;
   }
 
-  /** What a stand-alone deletion covers is absent now, whatever it was. */
+  /** Marks the unsure keys covered by a standalone DeleteRange as absent. */
   learnFromDeletion(operation: Operation): void {
     if (operation.method !== "DeleteRange") return;
     const { key, rangeEnd } = operation.request;
     for (const name of this.#unsureIn(key, rangeEnd)) this.#learn(name, undefined);
   }
 
-  /** Adds the keys that a request may change now, whichever branch it takes. */
+  /**
+   * Adds to `names` every key that `operation` could change in the current state, on any branch.
+   */
   addReach(operation: Operation, names: Set<string>): void {
     visitReach(operation, {
       put: (name) => names.add(name),
@@ -163,7 +170,7 @@ function sameName(key: Uint8Array, name: string): boolean {
   return key.length === name.length && isInRange(name, key, new Uint8Array(0));
 }
 
-/** Whether the answer shows the full state of every key in the range. */
+/** Whether the response to `request` contains the full state of every key in the range. */
 function isPlainRange(request: etcdserverpb.RangeRequest): boolean {
   return (
     request.limit <= 0 &&

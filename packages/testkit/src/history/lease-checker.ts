@@ -1,11 +1,11 @@
 /**
- * P7: a lease never ends before its TTL, counted from its last renewal as the client saw it: the
- * server renewed at or after the call, so an end that anyone knew of earlier than call + TTL was
- * too early. Also: a lease that was revoked, or was seen to have ended, does not answer keep-alives
- * and takes no keys any more; keep-alive and grant tell the granted TTL.
+ * Checks P7: a lease never expires before its TTL, measured from its last renewal as seen by the
+ * client. The server renews at or after the call, so an expiry observed before call time + TTL is
+ * too early. Also checks that a lease that was revoked or seen to expire cannot be renewed or have
+ * keys attached, and that keep-alive and grant responses report the granted TTL.
  *
- * Times are the client's. Where a server's clock may run faster, pass by how much. That keys go in
- * one revision is checked where revisions are (revision-order-checker.ts).
+ * Times are measured by the client. If a server's clock may run faster, set `fastestServerClock`.
+ * revision-order-checker.ts checks that a lease's keys are deleted in a single revision.
  */
 
 import type { EventLog } from "./event-log.ts";
@@ -23,20 +23,20 @@ import type { LeaseEnd } from "./unacknowledged-revisions.ts";
 import type { Violation, ViolationKind } from "./violation.ts";
 
 export interface LeaseCheckOptions extends LeaseTiming {
-  /** Default 50. */
+  /** Defaults to 50. */
   readonly maxViolations?: number;
 }
 
-/** Proof that a lease had ended. */
+/** Evidence that a lease had expired or been revoked. */
 interface EndSeen {
   readonly ms: number;
-  /** Place in the order; infinite when only the time is known. */
+  /** Position in the total order, or Infinity if only the time is known. */
   readonly at: number;
   readonly text: string;
   readonly operations: readonly number[];
 }
 
-/** @param report - of the revision-order checker on the same history. */
+/** @param report - the revision-order checker's report for the same history. */
 export function checkLeases(
   history: History,
   report: {
@@ -57,7 +57,7 @@ export function checkLeases(
   const leases = leaseHistories(history);
   for (const lease of leases.values()) {
     for (const operation of lease.grants) checkGrant(operation, add);
-    // With one id granted twice it is not known which life an answer belongs to.
+    // If an ID was granted twice, a response cannot be attributed to either grant.
     if (lease.grants.length !== 1) continue;
     const ends = endsSeen(lease, report.leaseEnds, observations);
     for (const end of ends) checkEarly(lease, end, options, add);
@@ -78,7 +78,7 @@ function checkGrant(operation: OperationOf<"LeaseGrant">, add: Add): void {
   add("wrong answer", text, [operation.id]);
 }
 
-/** When and how clients learned that the lease was gone, revoked or not. */
+/** Returns when and how clients observed that the lease had expired or been revoked. */
 function endsSeen(
   lease: LeaseHistory,
   leaseEnds: readonly LeaseEnd[],
@@ -103,7 +103,10 @@ function endsSeen(
   return ends;
 }
 
-/** Whether the grant was known before this place; else the lease may not have begun. */
+/**
+ * Whether the grant was acknowledged before position `at`. If not, the lease may not have existed
+ * yet.
+ */
 function isAfterGrant(lease: LeaseHistory, at: number): boolean {
   const grant = lease.grants[0]!;
   return grant.outcome === "done" && grant.endedAt! < at;
@@ -116,7 +119,7 @@ function checkEarly(lease: LeaseHistory, end: EndSeen, options: LeaseCheckOption
   add("lease early", text, [renewal.id, ...end.operations]);
 }
 
-/** After a revocation or a known end the lease does not answer. */
+/** Checks that no keep-alive succeeds after a revocation or an observed expiry. */
 function checkEnded(lease: LeaseHistory, ends: readonly EndSeen[], add: Add): void {
   let endedAt = Number.POSITIVE_INFINITY;
   let how = "";
@@ -144,7 +147,10 @@ function checkEnded(lease: LeaseHistory, ends: readonly EndSeen[], add: Add): vo
   }
 }
 
-/** No key hangs on a lease that was never granted, or that ended at a lower revision. */
+/**
+ * Checks that no key is attached to a lease that was never granted, or that expired or was revoked
+ * at a lower revision.
+ */
 function checkKeys(
   history: History,
   report: {
@@ -167,7 +173,7 @@ function checkKeys(
   for (let r = 1; r <= report.log.lastRevision; r++) {
     for (const { type, kv, name, previous } of report.log.at(r) ?? []) {
       if (type !== PUT || kv.lease === 0n) continue;
-      // A put that keeps the lease of the key names none.
+      // A put that keeps the key's current lease does not have to specify it.
       if (previous?.lease === kv.lease) continue;
       const lease = leases.get(kv.lease);
       const author = report.authors.get(r);

@@ -1,18 +1,18 @@
 /**
- * What clients did with each lease, and the earliest time at which it may have ended by itself.
- * The server renewed at or after the call, so call + TTL is the bound (P7).
+ * Groups operations by lease and computes the earliest time at which a lease may expire. The server
+ * renews at or after the call, so the bound is call time + TTL (P7).
  */
 
 import type { History, OperationOf } from "./history.ts";
 
 export interface LeaseTiming {
-  /** Seconds of the fastest server in one second of the clients; default 1. */
+  /** Rate of the fastest server clock relative to the client clock. Defaults to 1. */
   readonly fastestServerClock?: number;
-  /** Allowed for clocks that are read at slightly different moments; default 0. */
+  /** Tolerance for clocks being read at slightly different moments. Defaults to 0. */
   readonly toleranceMs?: number;
 }
 
-/** All that clients did with one lease id. */
+/** All client operations on one lease ID. */
 export interface LeaseHistory {
   readonly id: bigint;
   readonly grants: OperationOf<"LeaseGrant">[];
@@ -21,7 +21,7 @@ export interface LeaseHistory {
   readonly lookUps: OperationOf<"LeaseTimeToLive">[];
 }
 
-/** Refused requests left out. */
+/** Groups the lease operations of a history by lease ID, omitting rejected requests. */
 export function leaseHistories(history: History): Map<bigint, LeaseHistory> {
   const leases = new Map<bigint, LeaseHistory>();
   const of = (id: bigint): LeaseHistory => {
@@ -56,8 +56,8 @@ export function leaseHistories(history: History): Map<bigint, LeaseHistory> {
 }
 
 /**
- * When the lease may have ended at the earliest, as far as a client knew that saw the end at
- * `seenMs`. A revocation that was under way allows any time.
+ * Returns the earliest time at which the lease was allowed to expire, given that a client found it
+ * gone at `seenMs`. If a revocation had been sent by then, any time is allowed.
  */
 export function earliestEnd(
   lease: LeaseHistory,
@@ -73,7 +73,7 @@ export function earliestEnd(
   let renewal: { calledMs: number; id: number } = grant;
   for (const keepAlive of lease.keepAlives) {
     const isRenewal = keepAlive.answer !== null && keepAlive.answer.TTL > 0;
-    // One that was called after the end was known is another violation.
+    // A renewal sent after the expiry was observed is a separate violation.
     if (!isRenewal || keepAlive.calledMs > seenMs) continue;
     if (keepAlive.calledMs > renewal.calledMs) renewal = keepAlive;
   }

@@ -1,7 +1,7 @@
 /**
- * P8: whoever holds a lock writes under a comparison with the create revision of the lock's key,
- * so a write that commits after the lock was lost must not happen. The checker looks only at the
- * events of the key and at guarded transactions; it knows nothing of how the server decides.
+ * Checks P8 (fencing). A lock holder guards its writes by comparing the create revision of the lock
+ * key, so no write may commit after the lock is lost. The checker uses only the key's events and
+ * the guarded transactions, and is independent of the server's implementation.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -15,15 +15,15 @@ import type { Violation } from "./violation.ts";
 const EQUAL = 0;
 const CREATE = 1;
 
-/** From one revision on a key has this create revision; 0 for absent. */
+/** A key's create revision (0 if the key is absent), starting at revision `from`. */
 interface Ownership {
   readonly from: number;
   readonly createRevision: number;
 }
 
 /**
- * @param report - of the revision-order checker on the same history: its authors also name the
- * transactions that committed without an answer.
+ * @param report - the revision-order checker's report for the same history. Its `authors` include
+ *   transactions that committed without a response.
  */
 export function checkLocks(
   history: History,
@@ -38,7 +38,7 @@ export function checkLocks(
     const guards = operation.request.compare.filter(isGuard);
     if (guards.length === 0) continue;
     if (operation.answer !== null && !operation.answer.succeeded) continue;
-    // Without an answer the branch shows in what was put.
+    // Without a response, infer the branch from the puts in the log.
     if (operation.answer === null && !tookSuccess(operation.request, report.log, revision))
       continue;
     for (const guard of guards) {
@@ -46,9 +46,9 @@ export function checkLocks(
       const wanted = Number(guard.createRevision ?? 0n);
       const owner = createRevisionBefore(ownerships.get(name) ?? [], revision);
       if (owner.createRevision === wanted) continue;
-      // Nothing is known of the key's beginning, which may be older than the history.
+      // The key's creation is unknown and may predate the history.
       if (owner.from === 0 && wanted > 0 && report.log.at(wanted) === undefined) continue;
-      // From the first unsettled revision on the key's state may rest on a guess.
+      // After the first unknown revision, the key's state may be a guess.
       if (unsettled[revision]! > 0) continue;
       violations.push({
         promise: "P8",
@@ -93,7 +93,7 @@ function ownershipsOf(log: EventLog): Map<string, Ownership[]> {
   return ownerships;
 }
 
-/** Which create revision the key had when the revision's transaction looked at it. */
+/** Returns the key's create revision as seen by the transaction that committed at `revision`. */
 function createRevisionBefore(list: readonly Ownership[], revision: number): Ownership {
   let low = 0;
   let high = list.length;
@@ -105,7 +105,7 @@ function createRevisionBefore(list: readonly Ownership[], revision: number): Own
   return low === 0 ? { from: 0, createRevision: 0 } : list[low - 1]!;
 }
 
-/** [r]: how many revisions below r have no known events. */
+/** Returns an array whose element r is the number of revisions below r with unknown events. */
 function unsettledBefore(log: EventLog): Int32Array {
   const counts = new Int32Array(log.lastRevision + 2);
   for (let r = 2; r < counts.length; r++) {

@@ -1,7 +1,7 @@
 /**
- * Checks a saved history: `node history/main.js FILE [--delivered-through REVISION]`, or one that
- * is made from a seed, to see the speed of the checkers: `--simulate OPERATIONS [--seed N]`.
- * Prints figures and violations; exits with 1 if there are any, with 2 on wrong use.
+ * Checks a saved history: `node history/main.js FILE [--delivered-through REVISION]`. To benchmark
+ * the checkers on a generated history, use `--simulate OPERATIONS [--seed N]`. Prints statistics
+ * and violations. Exits with 1 if there are violations and with 2 on a usage error.
  */
 
 import { createReadStream } from "node:fs";

@@ -1,24 +1,24 @@
 /**
- * What all clients together had been told at each moment of a history: the highest revision, the
- * compactions that were done and those that may have been. One pass over the total order; answers
- * to "before this call" are then array reads.
+ * What the clients had collectively observed at each point of a history: the highest revision, the
+ * acknowledged compactions, and the compactions that may have happened. Built in one pass over the
+ * total order, so each "before this call" query is an array lookup.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
 import type { History, Operation, WatchReceipt } from "./history.ts";
 
 export class Observations {
-  /** The highest revision that anyone was told of; 0 for none. */
+  /** The highest revision that any client observed, or 0 if none. */
   readonly maxRevision: number;
-  /** [s]: the highest revision told before place s of the order. */
+  /** [s]: the highest revision observed before position s of the total order. */
   readonly #floors: Float64Array;
-  /** [s]: who told it; operation id, or -1 - watch id. */
+  /** [s]: the observer of that revision, as an operation ID or -1 - watch ID. */
   readonly #tellers: Int32Array;
   /** [s]: the highest revision whose compaction was acknowledged before s. */
   readonly #compactFloors: Float64Array;
-  /** [s]: the highest revision of a compaction that was called before s and not refused. */
+  /** [s]: the highest revision of any compaction that was sent before s and not rejected. */
   readonly #compactCeilings: Float64Array;
-  /** [r]: earliest time at which someone was told of r or a later revision. */
+  /** [r]: the earliest time at which a client observed revision r or later. */
   readonly #firstSeenMs: Float64Array;
 
   constructor(history: History) {
@@ -43,7 +43,8 @@ export class Observations {
     const compactFloors = new Float64Array(size + 1);
     const compactCeilings = new Float64Array(size + 1);
     const firstSeenMs = new Float64Array(maxRevision + 2).fill(Number.POSITIVE_INFINITY);
-    // First what each place itself adds, shifted by one: place s counts for s + 1 and later.
+    // First record each position's own contribution, shifted by one: position s applies to s + 1
+    // and later.
     for (const operation of history.operations) {
       if (operation.method === "Compact" && operation.outcome !== "refused") {
         compactCeilings[operation.calledAt + 1] = operation.request.revision;
@@ -89,12 +90,15 @@ export class Observations {
     this.#firstSeenMs = firstSeenMs;
   }
 
-  /** The highest revision that anyone had been told of before this place. */
+  /** Returns the highest revision that any client had observed before position `sequence`. */
   floorAt(sequence: number): number {
     return this.#floors[sequence]!;
   }
 
-  /** Who had been told of floorAt: ids for a violation. */
+  /**
+   * Returns the ID of the operation or watch that observed `floorAt(sequence)`, for a violation
+   * report.
+   */
   tellerAt(sequence: number): { operations: number[]; watches: number[] } {
     const teller = this.#tellers[sequence]!;
     return teller >= 0
@@ -110,13 +114,13 @@ export class Observations {
     return this.#compactCeilings[sequence]!;
   }
 
-  /** When someone first knew that this revision had been reached; infinite for never. */
+  /** Returns when a client first observed `revision` or later, or Infinity if none did. */
   firstSeenMs(revision: number): number {
     return this.#firstSeenMs[revision] ?? Number.POSITIVE_INFINITY;
   }
 }
 
-/** The revision that an answer proves to exist. */
+/** Returns the header revision of the operation's response, which is therefore known to exist. */
 export function revisionReported(operation: Operation): number {
   return (operation.answer as { header: etcdserverpb.ResponseHeader | null }).header?.revision ?? 0;
 }

@@ -1,4 +1,4 @@
-/** One line that says what an operation was, for people who read a violation. */
+/** Formats an operation as one line for violation reports. */
 
 import { bytesToLatin1 } from "@kvorum/base";
 import type { Operation } from "./history.ts";
@@ -6,7 +6,7 @@ import type { Operation } from "./history.ts";
 const TEXT_LENGTH = 40;
 const MAX_CHARACTERS = 600;
 
-/** Client, member, method, fields that are not zero, and how it ended. */
+/** Formats an operation's client, member, method, non-zero request fields and outcome. */
 export function operationText(operation: Operation): string {
   const { id, client, member, method, request, outcome, reason } = operation;
   const end = outcome === "done" ? "done" : `${outcome} (${reason})`;
@@ -14,7 +14,7 @@ export function operationText(operation: Operation): string {
   return text.length > MAX_CHARACTERS ? `${text.slice(0, MAX_CHARACTERS)}...` : text;
 }
 
-/** Fields that are not zero, bytes as latin1 text, long values cut. */
+/** Formats the non-zero fields of a message, with bytes as latin1 and long values truncated. */
 export function plainText(message: unknown): string {
   return JSON.stringify(message, (_name, value: unknown) => {
     if (value instanceof Uint8Array) {

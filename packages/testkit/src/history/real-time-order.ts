@@ -1,7 +1,7 @@
 /**
- * What can be said of an answer by the times alone, whatever the store held: it is not older than what
- * anyone had been told before the call, a mutation's is newer (P2), and a refusal because of a
- * revision has its reason (P13).
+ * Real-time checks that do not depend on the store's contents. A response's revision must be at
+ * least the highest one observed before the call, and a mutation's must be higher (P2). A rejection
+ * because of a revision must be justified (P13).
  */
 
 import type { Operation } from "./history.ts";

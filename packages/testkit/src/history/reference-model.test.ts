@@ -17,7 +17,7 @@ function put(
   };
 }
 
-/** A model after some puts, each a revision of its own from 2 on. */
+/** Returns a model with the given puts applied, one per revision, starting at revision 2. */
 function modelOf(...puts: readonly (readonly [string, string])[]): ReferenceModel {
   const model = new ReferenceModel();
   for (const [name, value] of puts) {
@@ -41,7 +41,7 @@ function names({ kvs }: etcdserverpb.RangeResponse): string {
   return kvs.map((kv) => bytesToLatin1(kv.key)).join("");
 }
 
-test("ReferenceModel ranges sort only what the limit fetched unless an order is asked for", () => {
+test("ReferenceModel applies the limit before sorting unless a sort order is given", () => {
   // Mod revisions: b 3, c 4, d 5, a 6.
   const model = modelOf(["a", ""], ["b", ""], ["c", ""], ["d", ""], ["a", ""]);
   const byMod = { limit: 2, sortTarget: 3 };
@@ -50,7 +50,7 @@ test("ReferenceModel ranges sort only what the limit fetched unless an order is 
   assert.equal(names(model.range(range({ sortOrder: 2 }), 6)), "dcba");
 });
 
-test("ReferenceModel ranges count without limit and filters, and say more of the filtered", () => {
+test("ReferenceModel computes count before limit and filters, and the more flag after filters", () => {
   const model = modelOf(["a", "1"], ["b", "2"], ["c", "3"]);
   const limited = model.range(range({ limit: 2 }), 4);
   assert.deepEqual([limited.count, limited.more, names(limited)], [3, true, "ab"]);
@@ -60,7 +60,7 @@ test("ReferenceModel ranges count without limit and filters, and say more of the
   assert.deepEqual([counted.count, counted.more, names(counted)], [3, false, ""]);
 });
 
-test("ReferenceModel leaves the lease out with keys only, except by value", () => {
+test("ReferenceModel omits the lease with keysOnly, unless sorting by value", () => {
   const model = new ReferenceModel();
   model.evaluate(put("a", "1", 5n), null);
   const leases = (fields: Partial<etcdserverpb.RangeRequest>): bigint[] =>
@@ -69,7 +69,7 @@ test("ReferenceModel leaves the lease out with keys only, except by value", () =
   assert.deepEqual(leases({ sortTarget: 4 }), [5n]);
 });
 
-test("ReferenceModel compares before the first write and writes all at one revision", () => {
+test("ReferenceModel evaluates comparisons before any write and writes at a single revision", () => {
   const model = modelOf(["a", "1"]);
   const isAbsent = { ...etcdserverpb.createCompare(), key: key("b"), target: 0, version: 0n };
   const op = (name: string): etcdserverpb.RequestOp => ({
@@ -101,7 +101,7 @@ test("ReferenceModel compares before the first write and writes all at one revis
   assert.equal(txn.responses[1]?.responseTxn?.responses[0]?.responsePut?.header?.revision, 3);
 });
 
-test("ReferenceModel finds no value comparison true of a missing key", () => {
+test("ReferenceModel fails every value comparison on a missing key", () => {
   const model = modelOf(["a", "1"]);
   for (const result of [0, 1, 2, 3]) {
     const compare = { ...etcdserverpb.createCompare(), key: key("b"), target: 3, result };
@@ -111,7 +111,7 @@ test("ReferenceModel finds no value comparison true of a missing key", () => {
   }
 });
 
-test("ReferenceModel ends a lease with all keys that still hang on it, and can undo that", () => {
+test("ReferenceModel deletes the keys still attached to a revoked lease and can undo that", () => {
   const model = new ReferenceModel();
   for (const name of ["c", "a", "b"]) model.evaluate(put(name, "1", 9n), null);
   model.evaluate(put("b", "2"), null);

@@ -1,11 +1,11 @@
 /**
- * The key space by the rules of docs/spec/api.md 3.1 to 3.8, written for clearness and apart
- * from production code: one state, the present one. Requests are evaluated against it and change
- * it; `undo` takes the changes since `mark` back, so that the effect of a request that may not have
- * happened can be looked at.
+ * A model of the keyspace that follows docs/spec/api.md 3.1 to 3.8. It is written for clarity, is
+ * independent of the production code, and holds only the current state. Evaluating a request
+ * changes that state. `undo` reverts the changes since `mark`, so the effect of a request with an
+ * unknown outcome can be inspected.
  *
- * Keys are latin1 strings, whose order is the order of bytes. Not here: authorization, quota,
- * time. Leases are known by the keys that hang on them.
+ * Keys are latin1 strings, which sort in byte order. Authorization, quotas and time are not
+ * modeled. Leases are tracked only through their attached keys.
  */
 
 import { bytesToLatin1, compareBytes, EMPTY_BYTES, latin1ToBytes } from "@kvorum/base";
@@ -22,26 +22,26 @@ export interface LoggedEvent {
   readonly type: number;
   /** The key as latin1. */
   readonly name: string;
-  /** Of a deletion only the key and the deleting revision. */
+  /** For a deletion, only the key and the revision of the deletion are set. */
   readonly kv: KeyValue;
-  /** The key one revision earlier; null when it was absent. */
+  /** The key's state at the previous revision, or null if it was absent. */
   readonly previous: KeyValue | null;
 }
 
-/** What a request does and answers; header fields other than the revision are zero. */
+/** The response and events of a request. Header fields other than the revision are zero. */
 export interface Evaluation {
-  /** Null when the request had to fail. */
+  /** Null if the request must fail. */
   readonly answer: object | null;
   readonly failure: string;
   readonly events: readonly LoggedEvent[];
 }
 
 export interface ModelOptions {
-  /** As servers before 3.7: ranges with keys_only keep the lease. Default false. */
+  /** Return the lease in keys_only ranges, as servers before 3.7 do. Defaults to false. */
   readonly keysOnlyKeepsLease?: boolean;
 }
 
-/** The state that a history begins with, when that is not a fresh store. */
+/** The starting state of a history that does not start from an empty store. */
 export interface InitialState {
   readonly revision: number;
   readonly kvs: readonly KeyValue[];
@@ -56,7 +56,7 @@ export class ReferenceModel {
   /** The names in #kvs, sorted. */
   readonly #names: string[] = [];
   readonly #namesByLease = new Map<bigint, Set<string>>();
-  /** Pairs of name and what it was before, since the mark. */
+  /** Undo log since the last mark: the changed names, with their previous values in #before. */
   readonly #changed: string[] = [];
   readonly #before: (KeyValue | undefined)[] = [];
 
@@ -71,7 +71,7 @@ export class ReferenceModel {
     return this.#kvs.get(name);
   }
 
-  /** The keys of a lease in order. */
+  /** Returns the keys attached to `lease`, sorted. */
   namesOf(lease: bigint): string[] {
     return [...(this.#namesByLease.get(lease) ?? [])].sort(byOrder);
   }
@@ -81,7 +81,7 @@ export class ReferenceModel {
     return [...this.#namesByLease.keys()];
   }
 
-  /** Live keys of a range in order. */
+  /** Returns the existing keys in a range, sorted. */
   namesIn(key: Uint8Array, rangeEnd: Uint8Array): string[] {
     const name = bytesToLatin1(key);
     if (rangeEnd.length === 0) return this.#kvs.has(name) ? [name] : [];
@@ -89,7 +89,7 @@ export class ReferenceModel {
     return this.#names.slice(from, to);
   }
 
-  /** Changes from here on can be undone. */
+  /** Sets the point that `undo` reverts to. */
   mark(): void {
     this.#changed.length = 0;
     this.#before.length = 0;
@@ -102,20 +102,20 @@ export class ReferenceModel {
     this.mark();
   }
 
-  /** Takes over what is known to have happened. */
+  /** Applies events that are known to have happened. */
   adopt(events: readonly LoggedEvent[]): void {
     for (const { type, name, kv } of events) this.#set(name, type === DELETE ? undefined : kv);
   }
 
-  /** Sets or deletes one key, whatever the rules say. */
+  /** Sets or deletes one key directly, bypassing the API's rules. */
   correct(name: string, kv: KeyValue | undefined): void {
     this.#set(name, kv);
   }
 
   /**
-   * Carries a mutation out as the next revision, or a read at the present one. Ranges of the past
-   * inside a transaction get their answer from `given`, the answer to be judged; with
-   * `trustsBranch` the branch of a transaction comes from there too.
+   * Applies a mutation as the next revision, or evaluates a read at the current one. Historical
+   * ranges inside a transaction take their results from `given`, the response being checked. With
+   * `trustsBranch`, the transaction's branch is also taken from `given`.
    */
   evaluate(call: Call, given: object | null, trustsBranch = false): Evaluation {
     const revision = this.revision + 1;
@@ -146,7 +146,7 @@ export class ReferenceModel {
     }
   }
 
-  /** The deletions of a lease's end. */
+  /** Deletes the keys attached to `lease` and returns the events. */
   endLease(lease: bigint): readonly LoggedEvent[] {
     const names = this.#namesByLease.get(lease);
     if (names === undefined) return NO_EVENTS;
@@ -168,7 +168,7 @@ export class ReferenceModel {
       const [from, to] = this.#interval(name, request.rangeEnd);
       response.count = to - from;
       if (request.countOnly) return response;
-      // Sorting by another field sees only what the limit let through.
+      // Without a sort order, the limit is applied before sorting by the target field.
       let end = to;
       if (request.limit > 0 && !isFiltered(request) && !isSorted(request)) {
         end = Math.min(to, from + request.limit + 1);
@@ -247,7 +247,9 @@ export class ReferenceModel {
     this.#set(name, undefined);
   }
 
-  /** What the key was one revision earlier: not what the same transaction just made of it. */
+  /**
+   * Returns the key's state at the previous revision, ignoring writes by the current transaction.
+   */
   #earlier(
     name: string,
     before: KeyValue | undefined,
@@ -265,7 +267,7 @@ export class ReferenceModel {
     given: etcdserverpb.TxnResponse | null,
     trustsBranch: boolean,
   ): Evaluation {
-    // All comparisons come before the first write, those of nested transactions too.
+    // All comparisons, including nested ones, are evaluated before the first write.
     const plan = this.#plan(request, trustsBranch ? given : null);
     const failure = this.#txnFailure(request, plan);
     if (failure !== "") return failed(failure);
@@ -286,7 +288,9 @@ export class ReferenceModel {
     return { succeeded, nested };
   }
 
-  /** Why the transaction must fail as a whole; empty when it must not. */
+  /**
+   * Returns the reason why the whole transaction must fail, or an empty string if there is none.
+   */
   #txnFailure(request: etcdserverpb.TxnRequest, plan: TxnPlan): string {
     const ops = plan.succeeded ? request.success : request.failure;
     for (const [i, op] of ops.entries()) {
@@ -348,14 +352,14 @@ export class ReferenceModel {
     return names.every((name) => holdsFor(compare, this.#kvs.get(name)));
   }
 
-  /** Places of the first name of the range and of the first one behind it. */
+  /** Returns the start (inclusive) and end (exclusive) indexes of a range in #names. */
   #interval(start: string, rangeEnd: Uint8Array): [number, number] {
     const from = this.#place(start);
     if (rangeEnd.length === 1 && rangeEnd[0] === 0) return [from, this.#names.length];
     return [from, Math.max(from, this.#place(bytesToLatin1(rangeEnd)))];
   }
 
-  /** Place of the first name that is not smaller. */
+  /** Returns the index of the first name that is not less than `name`. */
   #place(name: string): number {
     let low = 0;
     let high = this.#names.length;
@@ -396,20 +400,22 @@ export class ReferenceModel {
   }
 }
 
-/** Which branch is taken, for a transaction and those inside its branch. */
+/** The branch taken by a transaction and by each transaction nested in that branch. */
 interface TxnPlan {
   readonly succeeded: boolean;
-  /** One for each operation of the branch; null for what is no transaction. */
+  /** One entry per operation of the branch; null if the operation is not a transaction. */
   readonly nested: readonly (TxnPlan | null)[];
 }
 
-/** An event as a log or a watch tells it. */
+/** Converts an event from a log or a watch to a LoggedEvent. */
 export function loggedEvent(event: mvccpb.Event, previous: KeyValue | null): LoggedEvent {
   const kv = event.kv!;
   return { type: event.type, name: bytesToLatin1(kv.key), kv, previous };
 }
 
-/** Whether a name lies in a range of the API; an empty key means the zero byte, as for watches. */
+/**
+ * Whether `name` falls within an API key range. As for watches, an empty key means the zero byte.
+ */
 export function isInRange(name: string, key: Uint8Array, rangeEnd: Uint8Array): boolean {
   const start = key.length === 0 ? "\0" : bytesToLatin1(key);
   if (rangeEnd.length === 0) return name === start;
@@ -417,7 +423,7 @@ export function isInRange(name: string, key: Uint8Array, rangeEnd: Uint8Array): 
   return (rangeEnd.length === 1 && rangeEnd[0] === 0) || name < bytesToLatin1(rangeEnd);
 }
 
-/** The key of a name. */
+/** Converts a latin1 name to key bytes. */
 export function keyOf(name: string): Uint8Array {
   return latin1ToBytes(name);
 }
@@ -447,7 +453,7 @@ function isFiltered(request: etcdserverpb.RangeRequest): boolean {
   );
 }
 
-/** An order in which everything is fetched before the limit counts. */
+/** Whether the sort order requires fetching the whole range before the limit is applied. */
 function isSorted(request: etcdserverpb.RangeRequest): boolean {
   if (request.sortOrder === 0) return false;
   return !(request.sortTarget === 0 && request.sortOrder === 1);

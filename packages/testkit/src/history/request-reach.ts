@@ -1,4 +1,4 @@
-/** What a request can touch, in whatever state and branch: the keys it may read, put or delete. */
+/** Visits the keys that a request may read, put or delete, in any state and on any branch. */
 
 import { bytesToLatin1 } from "@kvorum/base";
 import type { etcdserverpb } from "@kvorum/proto";
@@ -72,7 +72,7 @@ function txnCanWrite({ success, failure }: etcdserverpb.TxnRequest): boolean {
   return false;
 }
 
-/** Whether the answer says that keys were changed. Of a lease's revocation it does not say. */
+/** Whether the response shows that keys were changed. A LeaseRevoke response never does. */
 export function didWrite(operation: Operation): boolean {
   if (operation.answer === null) return false;
   switch (operation.method) {
@@ -96,7 +96,7 @@ function txnDidWrite({ responses }: etcdserverpb.TxnResponse): boolean {
   return false;
 }
 
-/** Whether a member answers it from its own state, which may be old. */
+/** Whether a member serves the request from its local state, which may be stale. */
 export function isLocal(call: Call): boolean {
   switch (call.method) {
     case "Range":
@@ -111,7 +111,7 @@ export function isLocal(call: Call): boolean {
   }
 }
 
-/** A transaction of serializable ranges only; one without operations counts. */
+/** Whether a transaction contains only serializable ranges. True if it has no operations. */
 function isSerializableTxn({ success, failure }: etcdserverpb.TxnRequest): boolean {
   const isLocalOp = (op: etcdserverpb.RequestOp): boolean => op.requestRange?.serializable === true;
   return success.every(isLocalOp) && failure.every(isLocalOp);

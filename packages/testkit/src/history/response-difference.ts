@@ -1,6 +1,6 @@
 /**
- * Compares answers and events with what the reference model expects, field by field. Each function
- * returns the first difference as text, or null. Of headers only the revision counts.
+ * Compares responses and events with the reference model's, field by field. Each function returns a
+ * description of the first difference, or null. In headers, only the revision is compared.
  */
 
 import { bytesToLatin1, equalBytes } from "@kvorum/base";
@@ -40,7 +40,7 @@ export function responseDifference(
   }
 }
 
-/** Everything but the header. */
+/** Compares two range responses, ignoring their headers. */
 export function rangeBodyDifference(
   due: etcdserverpb.RangeResponse,
   given: etcdserverpb.RangeResponse,
@@ -129,7 +129,7 @@ function kvsDifference(
   return null;
 }
 
-/** For a previous value, which may be absent. */
+/** Compares previous values, either of which may be absent. */
 export function previousDifference(
   due: mvccpb.KeyValue | null,
   given: mvccpb.KeyValue | null,
@@ -154,7 +154,10 @@ export function kvDifference(due: mvccpb.KeyValue, given: mvccpb.KeyValue): stri
   return `${kvText(given)}, due ${kvText(due)}`;
 }
 
-/** Type and current key; previous values are compared by those who know whether they were asked. */
+/**
+ * Compares the type and current key-value. Previous values are left to callers, which know whether
+ * they were requested.
+ */
 export function eventDifference(due: LoggedEvent, given: LoggedEvent): string | null {
   if (due.type !== given.type) return `${eventText(given)}, due ${eventText(due)}`;
   return kvDifference(due.kv, given.kv);

@@ -1,6 +1,7 @@
 /**
- * The revision at which each answer of a history is looked at: that which a mutation says to have
- * made, one claim for each (P4), or that whose state an answer shows.
+ * Indexes the responses of a history by the revision at which they are checked. For a mutation,
+ * this is the revision that it claims to have created; each revision may be claimed only once (P4).
+ * For other responses, it is the revision whose state they show.
  */
 
 import type { etcdserverpb } from "@kvorum/proto";
@@ -9,7 +10,7 @@ import { revisionReported } from "./observations.ts";
 import { didWrite } from "./request-reach.ts";
 import type { ViolationList } from "./violation-list.ts";
 
-/** A range and what it was answered with. */
+/** A range request and its response. */
 export interface ObservedRange {
   readonly operation: Operation;
   readonly request: etcdserverpb.RangeRequest;
@@ -22,16 +23,19 @@ export class ResponsePositions {
   readonly #operations: readonly Operation[];
   readonly #firstRevision: number;
   readonly #violations: ViolationList;
-  /** [r]: the operation that was acknowledged to have made r, or NONE. */
+  /** [r]: the acknowledged operation that created revision r, or NONE. */
   readonly #claims: Int32Array;
-  /** [r] and [operation]: linked lists of operations whose answer is compared with the state r. */
+  /**
+   * Linked lists of the operations to check against the state at revision r. Heads are indexed by
+   * r, links by operation ID.
+   */
   readonly #firstResponse: Int32Array;
   readonly #nextResponse: Int32Array;
-  /** Reads of the past inside transactions, by the revision they read. */
+  /** Historical reads inside transactions, keyed by the revision that they read. */
   readonly #pastReads = new Map<number, ObservedRange[]>();
   readonly #lastPuts = new Map<bigint, number>();
 
-  /** @param revisions - the one that the history begins with, and the last that it tells of. */
+  /** @param revisions - the initial revision of the history and the last one that it mentions. */
   constructor(
     operations: readonly Operation[],
     revisions: { readonly first: number; readonly last: number },
@@ -43,35 +47,41 @@ export class ResponsePositions {
     this.#claims = new Int32Array(revisions.last + 2).fill(NONE);
     this.#firstResponse = new Int32Array(revisions.last + 2).fill(NONE);
     this.#nextResponse = new Int32Array(operations.length).fill(NONE);
-    // Backwards, so that the linked lists come out in the order of the calls.
+    // Iterate backwards so that the linked lists end up in call order.
     for (let id = operations.length - 1; id >= 0; id--) this.#place(operations[id]!);
   }
 
-  /** The mutation that was acknowledged to have made the revision. */
+  /** Returns the acknowledged mutation that created `revision`. */
   authorAt(revision: number): Operation | undefined {
     return this.#operations[this.#claims[revision]!];
   }
 
-  /** Answers that show the state at the revision, in the order of their calls. */
+  /** Yields the operations whose responses show the state at `revision`, in call order. */
   *answersAt(revision: number): Generator<Operation> {
     for (let id = this.#firstResponse[revision]!; id !== NONE; id = this.#nextResponse[id]!) {
       yield this.#operations[id]!;
     }
   }
 
-  /** Ranges at an explicit revision inside a transaction, which no state of its own shows. */
+  /**
+   * Returns the ranges inside transactions that explicitly read `revision` instead of the
+   * transaction's own state.
+   */
   pastReadsAt(revision: number): readonly ObservedRange[] {
     return this.#pastReads.get(revision) ?? [];
   }
 
-  /** Acknowledged revocations whose answer names the revision: one may have made it. */
+  /**
+   * Yields the acknowledged revocations whose response carries `revision`. One of them may have
+   * created it.
+   */
   *revocationsAt(revision: number): Generator<OperationOf<"LeaseRevoke">> {
     for (const operation of this.answersAt(revision)) {
       if (operation.method === "LeaseRevoke") yield operation;
     }
   }
 
-  /** The last revision at which an acknowledged put named the lease; 0 for none. */
+  /** Returns the last revision at which an acknowledged put specified `lease`, or 0 if none did. */
   lastPutOf(lease: bigint): number {
     return this.#lastPuts.get(lease) ?? 0;
   }

@@ -1,19 +1,23 @@
 /**
- * The main checker (docs/spec/reliability.md 5, number 1): every answer names a revision, so the
- * order of everything is known. Successful mutations are carried out in the order of their
- * revisions on the reference model; every field of every answer, reads included, must be what the
- * model gives there. Time is near-linear in the history.
+ * The main checker (docs/spec/reliability.md 5, number 1). Every response carries a revision, so
+ * the order of operations is known. Successful mutations are replayed on the reference model in
+ * revision order, and every field of every response, including reads, must match the model at that
+ * revision. Runs in near-linear time in the size of the history.
  *
- * Also checked: one revision for each mutation, without gap or reuse (P4); what is acknowledged is
- * in the members' final logs (P1); an answer is not older than what anyone had been told before the
- * call, a mutation's is newer (P2); serializable and old reads equal the state at their revision
- * (P6); the keys of an ended lease go together (P7); effects without acknowledgement belong to
- * requests with unknown outcome, once, not before the call, and refused requests have none (P13).
+ * It also checks that:
+ * - each mutation has one revision, without gaps or reuse (P4);
+ * - acknowledged writes are in the members' final logs (P1);
+ * - a response's revision is at least the highest one observed before the call, and a mutation's is
+ *   higher (P2);
+ * - serializable and historical reads match the state at their revision (P6);
+ * - the keys of an expired or revoked lease are deleted atomically (P7);
+ * - an unacknowledged effect belongs to a request with an unknown outcome and happens once, not
+ *   before the call, and rejected requests have no effect (P13).
  *
- * The replay is here, and the revisions that were acknowledged; the others are in
- * unacknowledged-revisions.ts. Answers about keys that are not known are not compared.
- * `figures.unsettledCount` says how often a revision stayed open: a harness that hands over the
- * members' logs gets zero. Not here: authorization, watches, times of leases.
+ * This file contains the replay loop and handles acknowledged revisions;
+ * unacknowledged-revisions.ts handles the others. Responses that involve keys of unknown state are
+ * skipped. `figures.unsettledCount` counts the revisions that stayed unknown, and is zero if the
+ * harness supplies the members' logs. Authorization, watches and lease timing are not checked here.
  */
 
 import { type EventLog, mergeLogs } from "./event-log.ts";
@@ -41,28 +45,31 @@ import type { Violation } from "./violation.ts";
 import { ViolationList } from "./violation-list.ts";
 
 export interface RevisionOrderOptions extends ModelOptions, LeaseTiming {
-  /** What the store held before the history; default a fresh store. */
+  /** The store's contents before the history. Defaults to an empty store. */
   readonly initial?: InitialState;
-  /** Default 50; the rest is counted in figures.violationsCount. */
+  /** Defaults to 50. Further violations are only counted, in figures.violationsCount. */
   readonly maxViolations?: number;
 }
 
 export interface RevisionOrderReport {
   readonly violations: readonly Violation[];
-  /** The events of every settled revision, for the other checkers. */
+  /** The events of every revision whose content is known, for the other checkers. */
   readonly log: EventLog;
-  /** Operation that made each revision; absent for ends of leases and unsettled revisions. */
+  /**
+   * Maps each revision to the operation that created it. Lease expiries and unknown revisions have
+   * no entry.
+   */
   readonly authors: ReadonlyMap<number, number>;
   readonly leaseEnds: readonly LeaseEnd[];
   readonly observations: Observations;
   readonly figures: {
     readonly operationsCount: number;
     readonly revisionsCount: number;
-    /** Operations with unknown outcome that were found to have happened. */
+    /** Number of operations with an unknown outcome that were found to have taken effect. */
     readonly foundCount: number;
-    /** Revisions whose content stayed unknown. */
+    /** Number of revisions whose content is unknown. */
     readonly unsettledCount: number;
-    /** Answers that could not be compared because of that. */
+    /** Number of responses that could not be checked because of unknown revisions. */
     readonly skippedCount: number;
     readonly violationsCount: number;
   };
@@ -79,16 +86,16 @@ class Replay {
   readonly #operations: readonly Operation[];
   readonly #observations: Observations;
   readonly #violations: ViolationList;
-  /** The events that members and watches tell. */
+  /** The events reported by members and watches. */
   readonly #known: EventLog;
   readonly #firstRevision: number;
   readonly #lastRevision: number;
-  /** Where the final logs of the members end; infinite without logs. */
+  /** The last revision in the members' final logs, or Infinity if there are no logs. */
   readonly #committedEnd: number;
   readonly #places: ResponsePositions;
   readonly #state: KnownState;
   readonly #unacknowledged: UnacknowledgedRevisions;
-  /** The mutations that were acknowledged, by their revisions. */
+  /** Acknowledged mutations, keyed by revision. */
   readonly #authors = new Map<number, number>();
   #skippedCount = 0;
 
@@ -160,7 +167,7 @@ class Replay {
 
   // -- one revision
 
-  /** Makes the state of revision `r` from that before it. */
+  /** Advances the state from revision `r - 1` to `r`. */
   #advance(r: number): void {
     const events = this.#known.at(r);
     const author = this.#places.authorAt(r) ?? this.#revocationAt(r, events);
@@ -169,7 +176,7 @@ class Replay {
     else this.#unacknowledged.replayUntold(r);
   }
 
-  /** A revocation whose answer and effect fit to the revision. */
+  /** Returns a revocation whose response and effect match revision `r`, if any. */
   #revocationAt(r: number, events: readonly LoggedEvent[] | undefined): Operation | undefined {
     if (events === undefined) return undefined;
     for (const operation of this.#places.revocationsAt(r)) {
@@ -235,7 +242,7 @@ class Replay {
     this.#violations.report("P4", "revision reused", text, [operation]);
   }
 
-  // -- answers at one state
+  // -- responses at one revision
 
   #checkState(r: number): void {
     for (const operation of this.#places.answersAt(r)) this.#checkResponse(r, operation);

@@ -1,4 +1,6 @@
-/** Every stored value that a history shows anywhere: in ranges, previous values and watches. */
+/**
+ * Visits every stored value that appears in a history: in ranges, previous values and watch events.
+ */
 
 import { bytesToLatin1 } from "@kvorum/base";
 import type { etcdserverpb, mvccpb } from "@kvorum/proto";
@@ -15,7 +17,7 @@ export function visitSightings(history: History, visit: SightingVisitor): void {
     request: etcdserverpb.RangeRequest | null,
     response: etcdserverpb.RangeResponse,
   ): void => {
-    // Without values it is no sighting of the whole.
+    // A keys-only response does not show complete key-values.
     if (request?.keysOnly === true) return;
     for (const kv of response.kvs) see(kv);
   };

@@ -1,6 +1,9 @@
 /** Strongly connected components of a directed graph (Tarjan), without recursion. */
 
-/** @param targets - [node]: the nodes its edges lead to. @returns the nodes of each component. */
+/**
+ * @param targets - adjacency lists, indexed by node.
+ * @returns the nodes of each component.
+ */
 export function stronglyConnected(targets: readonly (readonly number[])[]): number[][] {
   const count = targets.length;
   const order = new Int32Array(count).fill(-1);

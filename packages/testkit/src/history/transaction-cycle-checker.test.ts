@@ -12,7 +12,9 @@ function simulated(seed: number): ListTransaction[] {
   return listTransactions(history);
 }
 
-/** Committed, one after the other in steps of 10 unless times are given. */
+/**
+ * Builds a committed transaction. By default, transactions run sequentially, 10 time units apart.
+ */
 function transaction(id: number, fields: Partial<ListTransaction>): ListTransaction {
   return {
     id,
@@ -25,7 +27,7 @@ function transaction(id: number, fields: Partial<ListTransaction>): ListTransact
   };
 }
 
-test("checkTransactionCycles() finds nothing in valid histories", () => {
+test("checkTransactionCycles() accepts valid histories", () => {
   for (let seed = 1; seed <= 20; seed++) {
     const transactions = simulated(seed);
     const appends = transactions.filter((each) => each.appends.length > 0);
@@ -34,7 +36,7 @@ test("checkTransactionCycles() finds nothing in valid histories", () => {
   }
 });
 
-test("checkTransactionCycles() reports a cycle when a read shows an older list", () => {
+test("checkTransactionCycles() reports a cycle if a read returns a stale list", () => {
   for (let seed = 1; seed <= 10; seed++) {
     const transactions = simulated(seed);
     const at = transactions.findLastIndex(
@@ -48,7 +50,7 @@ test("checkTransactionCycles() reports a cycle when a read shows an older list",
   }
 });
 
-test("checkTransactionCycles() reports lists that are no beginnings of each other", () => {
+test("checkTransactionCycles() reports lists of which neither is a prefix of the other", () => {
   const violations = checkTransactionCycles([
     transaction(1, { appends: [{ key: "x", item: "a" }], reads: [{ key: "x", items: [] }] }),
     transaction(2, { appends: [{ key: "x", item: "b" }], reads: [{ key: "x", items: [] }] }),
@@ -73,12 +75,12 @@ test("checkTransactionCycles() reports write skew between concurrent transaction
   const [violation] = checkTransactionCycles(skewed);
   assert.equal(violation?.kind, "cycle");
   assert.match(violation.text, /[12] -rw-> [12] -rw-> [12]/);
-  // With one of them seeing the other it is a plain order.
+  // If one transaction sees the other's write, they are serializable.
   const ordered = [skewed[0]!, { ...skewed[1]!, reads: [{ key: "y", items: ["a"] }] }];
   assert.deepEqual(checkTransactionCycles(ordered), []);
 });
 
-test("checkTransactionCycles() reports an append that a later read lacks", () => {
+test("checkTransactionCycles() reports an append that is missing from a later read", () => {
   const violations = checkTransactionCycles([
     transaction(1, { reads: [{ key: "x", items: [] }], appends: [{ key: "x", item: "a" }] }),
     transaction(2, { reads: [{ key: "x", items: [] }] }),
@@ -90,7 +92,7 @@ test("checkTransactionCycles() reports an append that a later read lacks", () =>
   assert.match(violations[0]!.text, /real time/);
 });
 
-test("checkTransactionCycles() reports items of refused and unknown origin", () => {
+test("checkTransactionCycles() reports items from a rejected transaction or from none", () => {
   const violations = checkTransactionCycles([
     transaction(1, { outcome: "refused", endedAt: null, appends: [{ key: "x", item: "a" }] }),
     transaction(2, { reads: [{ key: "x", items: ["a"] }] }),
@@ -100,7 +102,7 @@ test("checkTransactionCycles() reports items of refused and unknown origin", () 
   assert.ok(kinds.includes("refused effect") && kinds.includes("unexplained effect"), `${kinds}`);
 });
 
-test("checkTransactionCycles() allows an unanswered append before and after it is seen, or never", () => {
+test("checkTransactionCycles() allows an unacknowledged append to appear late or never", () => {
   for (const seen of [[], ["a"]]) {
     const violations = checkTransactionCycles([
       transaction(1, { outcome: "unknown", endedAt: null, appends: [{ key: "x", item: "a" }] }),

@@ -1,11 +1,13 @@
 /**
- * Strict serializability of transactions that read lists and append to them. A list shows in which
- * order it was written, so who must come before whom follows from what was read: the writer of an
- * item before the next writer (ww) and before whoever read the item last (wr), a reader before the
- * writer of the next item (rw), and whoever ended before the one that began later (real time). No
- * order of all transactions exists exactly when these edges form a cycle.
+ * Checks strict serializability of transactions that read lists and append to them. A list reveals
+ * the order of its writes, so reads imply these dependencies:
+ * - ww: the writer of an item precedes the writer of the next item.
+ * - wr: the writer of an item precedes any reader whose list ends with that item.
+ * - rw: a reader precedes the writer of the next item.
+ * - real time: a transaction precedes any that started after it finished.
  *
- * Items are unique. Revisions are not looked at, so this is independent of the main checker.
+ * A valid order exists if and only if these edges form no cycle. Items are unique. Revisions are
+ * not used, so this check is independent of the main checker.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -16,7 +18,7 @@ import type { Violation, ViolationKind } from "./violation.ts";
 import { listKeyPrefix } from "./workload.ts";
 
 export interface ListTransaction {
-  /** Id of the operation. */
+  /** The operation ID. */
   readonly id: number;
   readonly calledAt: number;
   /** Null when the outcome is unknown. */
@@ -41,7 +43,8 @@ export function checkTransactionCycles(transactions: readonly ListTransaction[])
   };
   const lists = longestLists(transactions, add);
   const writers = writersOf(transactions);
-  // Whatever was read happened, answered or not; reads of unknown ones count only then.
+  // A transaction with an unknown outcome committed if one of its items was read. Only then are its
+  // reads considered.
   const seen = new Set<number>();
   for (const [key, { items }] of lists) {
     for (const item of items) {
@@ -75,7 +78,10 @@ interface KnownList {
   readonly reader: number;
 }
 
-/** The longest state of each list that anyone read; all others must be its beginnings. */
+/**
+ * Returns the longest observed state of each list, and checks that every other read is a prefix of
+ * it.
+ */
 function longestLists(
   transactions: readonly ListTransaction[],
   add: (kind: ViolationKind, text: string, operations: readonly number[]) => void,
@@ -84,7 +90,7 @@ function longestLists(
   for (const { id, reads, appends, outcome } of transactions) {
     if (outcome !== "committed") continue;
     for (const { key, items } of reads) {
-      // A committed append shows its own item too.
+      // A committed append also reveals its own item.
       const own = appends.find((each) => each.key === key);
       const whole = own === undefined ? items : [...items, own.item];
       if (new Set(whole).size !== whole.length) {
@@ -128,7 +134,7 @@ function dependencies(
     const writer = writers.get(`${key} ${item}`);
     return writer === undefined ? undefined : places.get(writer.id);
   };
-  // Appends that nobody read come after everything that was read.
+  // Appends that were never read come after all items that were.
   const unread = new Map<string, number[]>();
   for (const [place, { appends }] of nodes.entries()) {
     for (const { key, item } of appends) {
@@ -156,8 +162,9 @@ function dependencies(
 }
 
 /**
- * Instead of an edge between each two transactions a chain of moments: an end leads to the moment,
- * the moment to the next moment, a moment to the calls after it.
+ * Adds the real-time edges. To avoid an edge for every pair of transactions, builds a chain of time
+ * nodes: each completion points to a new time node, which points to the next one and to the
+ * transactions that start after it.
  */
 function realTime(nodes: readonly ListTransaction[], graph: DependencyGraph): void {
   const events: { at: number; place: number; isEnd: boolean }[] = [];
@@ -178,7 +185,9 @@ function realTime(nodes: readonly ListTransaction[], graph: DependencyGraph): vo
 }
 
 class DependencyGraph {
-  /** [node]: where its edges lead. Nodes beyond the transactions are moments in time. */
+  /**
+   * Adjacency lists, indexed by node. The nodes after the transactions represent points in time.
+   */
   readonly targets: number[][] = [];
   readonly #kinds: EdgeKind[][] = [];
   readonly #transactionsCount: number;
@@ -199,7 +208,7 @@ class DependencyGraph {
     this.#kinds[from]!.push(kind);
   }
 
-  /** A shortest cycle through the first transaction of a strongly connected component. */
+  /** Returns a shortest cycle through the first transaction of a strongly connected component. */
   cycleIn(component: readonly number[]): { from: number; kind: EdgeKind }[] {
     const inside = new Set(component);
     const start = component.find((node) => node < this.#transactionsCount)!;
@@ -225,8 +234,8 @@ class DependencyGraph {
 }
 
 /**
- * The list transactions of a recorded workload (profile `listAppend`). That a guarded append read
- * what it then wrote again follows from the guard, for unanswered ones as well.
+ * Extracts the list transactions from a history of the `listAppend` profile. The guard of an append
+ * implies that it read the list that it extends, even if no response arrived.
  */
 export function listTransactions(history: History): ListTransaction[] {
   const transactions: ListTransaction[] = [];
@@ -267,7 +276,7 @@ export function listTransactions(history: History): ListTransaction[] {
   return transactions;
 }
 
-/** One key, now, with its value. */
+/** Whether `request` reads a single key, with its value, at the current revision. */
 function isWholeRead(request: etcdserverpb.RangeRequest): boolean {
   return (
     request.rangeEnd.length === 0 &&

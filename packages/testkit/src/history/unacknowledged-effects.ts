@@ -1,8 +1,8 @@
 /**
- * Finds the authors of revisions that nobody acknowledged. A request with unknown outcome may have
- * happened at most once, at any revision above what was known when it was called (P13). Where
- * several requests explain a revision, the choice is a matching between revisions and requests and
- * is repaired when a later revision needs a request that an earlier one took.
+ * Attributes unacknowledged revisions to requests. A request with an unknown outcome takes effect
+ * at most once, at any revision above the highest one observed before it was sent (P13). Several
+ * requests may explain a revision, so attribution is a bipartite matching. An earlier revision is
+ * reassigned if a later one needs its request.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -10,11 +10,11 @@ import type { Operation } from "./history.ts";
 import { isInRange, type LoggedEvent, PUT } from "./reference-model.ts";
 import { visitReach } from "./request-reach.ts";
 
-/** More than this many explanations of one revision are not kept. */
+/** Maximum number of explanations kept per revision. */
 const MAX_ALTERNATIVES = 8;
-/** Requests that are tried for further explanations when one is found. */
+/** Maximum number of further requests to try after the first explanation is found. */
 const MAX_FURTHER_TRIALS = 50;
-/** Requests that are tried when the end of a lease explains the revision anyway. */
+/** Maximum number of requests to try if a lease expiry already explains the revision. */
 const MAX_OPTIONAL_TRIALS = 300;
 
 interface RangeDeletes {
@@ -23,14 +23,14 @@ interface RangeDeletes {
   readonly ids: number[];
 }
 
-/** Requests by what they may write. They are added in the order of their calls. */
+/** Indexes requests by what they may write. Requests must be added in call order. */
 export class EffectIndex {
   readonly #puts = new Map<string, number[]>();
   readonly #deletes = new Map<string, number[]>();
-  /** By the text of the range: few ranges are asked often. */
+  /** Keyed by the serialized range, because the same few ranges recur often. */
   readonly #rangeDeletes = new Map<string, RangeDeletes>();
   readonly #revokes = new Map<bigint, number[]>();
-  /** Ids of all indexed requests. */
+  /** IDs of all indexed requests. */
   readonly ids: number[] = [];
 
   add(operation: Operation): void {
@@ -51,8 +51,9 @@ export class EffectIndex {
   }
 
   /**
-   * Ids below `end` of requests that may have made these events, those called last first, because
-   * most effects come soon. `lease`: the one that the first key hung on.
+   * Yields the IDs below `end` of requests that may have produced `events`. The latest come first,
+   * because most requests take effect soon. `lease` is the lease that the first key was attached
+   * to.
    */
   *candidates(events: readonly LoggedEvent[], lease: bigint, end: number): Generator<number> {
     const put = events.find((event) => event.type === PUT);
@@ -77,7 +78,7 @@ export class EffectIndex {
   }
 }
 
-/** Ascending ids below the end, from the last to the first. */
+/** Yields the elements of the ascending array `ids` that are below `end`, in descending order. */
 function* below(ids: readonly number[] | undefined, end: number): Generator<number> {
   if (ids === undefined) return;
   let low = 0;
@@ -90,20 +91,20 @@ function* below(ids: readonly number[] | undefined, end: number): Generator<numb
   for (let i = low - 1; i >= 0; i--) yield ids[i]!;
 }
 
-/** A revision that was explained, and what else would explain it. */
+/** The possible explanations of a matched revision. */
 interface Explained {
   readonly alternatives: readonly number[];
-  /** The end of a lease explains it as well. */
+  /** Whether a lease expiry also explains the revision. */
   readonly isLeaseEnd: boolean;
 }
 
 export class EffectMatching {
-  /** Author of each explained revision; -1 for the end of a lease. */
+  /** The request ID matched to each revision, or -1 for a lease expiry. */
   readonly authors = new Map<number, number>();
   readonly #revisions = new Map<number, Explained>();
   readonly #revisionOf = new Map<number, number>();
 
-  /** Whether a request was taken as the author of a revision. */
+  /** Whether a request is matched to a revision. */
   isUsed(id: number): boolean {
     return this.#revisionOf.has(id);
   }
@@ -113,8 +114,8 @@ export class EffectMatching {
   }
 
   /**
-   * Takes one of the alternatives as the author, or the end of a lease.
-   * @returns false when every alternative is needed elsewhere.
+   * Matches `revision` to one of `alternatives` or to a lease expiry.
+   * @returns false if every alternative is needed for another revision.
    */
   explain(revision: number, alternatives: readonly number[], isLeaseEnd: boolean): boolean {
     this.#revisions.set(revision, { alternatives, isLeaseEnd });
@@ -123,7 +124,10 @@ export class EffectMatching {
     return false;
   }
 
-  /** An author that is not among the visited, if need be one that is taken from elsewhere. */
+  /**
+   * Matches `revision` to a request that is not in `visited`, reassigning other revisions if
+   * necessary.
+   */
   #assign(revision: number, visited: Set<number>): boolean {
     const { alternatives, isLeaseEnd } = this.#revisions.get(revision)!;
     for (const id of alternatives) {
@@ -152,8 +156,8 @@ export class EffectMatching {
 }
 
 /**
- * The first alternatives that are worth keeping.
- * @param isOptional - the revision is explained without them.
+ * Returns the first few candidates that satisfy `fits`.
+ * @param isOptional - whether the revision already has another explanation.
  */
 export function firstAlternatives(
   candidates: Iterable<number>,

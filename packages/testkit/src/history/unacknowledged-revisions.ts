@@ -1,7 +1,7 @@
 /**
- * Carries out the revisions that nobody acknowledged. Where their events are told, a request with
- * unknown outcome or the end of a lease must explain them (P7, P13). Where nothing is told, they are
- * guessed from values that reads show; where that is not enough, the keys concerned count as unsure.
+ * Replays unacknowledged revisions. If a revision's events are known, a request with an unknown
+ * outcome or a lease expiry must explain them (P7, P13). Otherwise the events are inferred from the
+ * values that reads returned. If that is inconclusive, the affected keys are marked unsure.
  */
 
 import type { mvccpb } from "@kvorum/proto";
@@ -24,24 +24,24 @@ import { EffectIndex, EffectMatching, firstAlternatives } from "./unacknowledged
 import { UnexplainedEffects } from "./unexplained-effects.ts";
 import type { ViolationList } from "./violation-list.ts";
 
-/** Keys that went at one revision because their lease ended by time. */
+/** A lease expiry and the revision at which it deleted the lease's keys. */
 export interface LeaseEnd {
   readonly lease: bigint;
   readonly revision: number;
 }
 
-/** Values that anything showed, by their names. */
+/** Observed key-values, by key name. */
 type Evidence = ReadonlyMap<string, mvccpb.KeyValue>;
 
-/** What may have been done at a revision, by whoever it was. */
+/** A possible effect of a revision, and the requests that could have produced it. */
 interface Guess {
   readonly events: readonly LoggedEvent[];
   readonly ids: number[];
 }
 
-/** As the matching has it: the author of a revision that the end of a lease made. */
+/** The author ID that EffectMatching uses for a lease expiry. */
 const NOBODY = -1;
-/** Beyond this many requests that may explain a revision without evidence nothing is evaluated. */
+/** Maximum number of requests to evaluate as explanations of a revision with unknown events. */
 const MAX_GUESSES = 200;
 
 export class UnacknowledgedRevisions {
@@ -58,20 +58,20 @@ export class UnacknowledgedRevisions {
   readonly #unknown = new EffectIndex();
   readonly #unexplained: UnexplainedEffects;
   readonly #matching = new EffectMatching();
-  /** Requests without answer that are known to have made a certain revision. */
+  /** Unacknowledged requests that are known to have created a specific revision. */
   readonly #placed = new Set<number>();
-  /** The lease behind each revision that the end of a lease may explain. */
+  /** For each revision that a lease expiry may explain, the ID of that lease. */
   readonly #leaseEnded = new Map<number, bigint>();
-  /** By revision, for those that nobody tells; made when the first one needs it. */
+  /** Observed values for each revision with unknown events. Built on first use. */
   #evidence: ReadonlyMap<number, Evidence> | null = null;
   readonly #isInCallOrder: boolean;
-  /** See callsBefore; grows with the revision. */
+  /** Cursor for callsBefore. Advances with the revision. */
   #callsEnd = 0;
 
   constructor(parts: {
     readonly history: History;
     readonly places: ResponsePositions;
-    /** The events that members and watches tell. */
+    /** The events reported by members and watches. */
     readonly known: EventLog;
     readonly observations: Observations;
     readonly state: KnownState;
@@ -106,7 +106,10 @@ export class UnacknowledgedRevisions {
     );
   }
 
-  /** Who made the revisions, as far as it was found; final after the last revision. */
+  /**
+   * Returns the authors and lease expiries found so far. The result is final only after the last
+   * revision.
+   */
   found(): { readonly authors: Map<number, number>; readonly leaseEnds: LeaseEnd[] } {
     const authors = new Map<number, number>();
     const leaseEnds: LeaseEnd[] = [];
@@ -117,7 +120,7 @@ export class UnacknowledgedRevisions {
     return { authors, leaseEnds };
   }
 
-  /** A revision whose events are told. */
+  /** Replays a revision whose events are known. */
   replayTold(r: number, events: readonly LoggedEvent[]): void {
     const state = this.#state;
     const lease = state.leaseOf(events);
@@ -127,7 +130,7 @@ export class UnacknowledgedRevisions {
     if (isLeaseEnd) this.#leaseEnded.set(r, lease);
     const isTimely = isLeaseEnd && this.#mayHaveEnded(lease, r);
     if (!this.#matching.explain(r, alternatives, isTimely)) {
-      // An untimely end is for the checker of leases to report.
+      // A premature expiry is reported by the lease checker.
       if (isLeaseEnd) this.#matching.explain(r, [], true);
       else if (!state.isUnsureOf(events)) {
         const spent = alternatives.length > 0 ? this.#spent(alternatives[0]!) : null;
@@ -137,7 +140,9 @@ export class UnacknowledgedRevisions {
     state.adopt(r, events);
   }
 
-  /** A revision of which nothing is told: the values that reads showed may settle it. */
+  /**
+   * Replays a revision whose events are unknown, inferring them from observed values if possible.
+   */
   replayUntold(r: number): void {
     const state = this.#state;
     const evidence = this.#evidenceAt(r);
@@ -146,10 +151,10 @@ export class UnacknowledgedRevisions {
     if (guesses.length === 0 && isSure) this.#reportNobody(r, evidence);
     const [only] = guesses;
     if (guesses.length === 1 && only !== undefined && isSure) {
-      // The end of a lease explains it only if nothing else does.
+      // Assume a lease expiry only if no request explains the revision.
       if (this.#matching.explain(r, only.ids, isLeaseEnd && only.ids.length === 0)) {
         this.#placeAuthor(only.events, only.ids);
-        // Without evidence it stays a guess, which the other checkers must not rest on.
+        // Without evidence this is only a guess, which the other checkers must not rely on.
         if (evidence.size === 0) state.model.adopt(only.events);
         else state.adopt(r, only.events);
         return;
@@ -158,7 +163,10 @@ export class UnacknowledgedRevisions {
     state.leaveOpen(reach, evidence);
   }
 
-  /** Values are unique, so the author of a put is certain; that of a deletion may be another. */
+  /**
+   * Pins the request that made a put. Values are unique, so that match is certain, whereas the
+   * match for a deletion may still change.
+   */
   #placeAuthor(events: readonly LoggedEvent[], alternatives: readonly number[]): void {
     if (events.some(({ type }) => type !== DELETE) && alternatives.length === 1) {
       this.#placed.add(alternatives[0]!);
@@ -169,17 +177,20 @@ export class UnacknowledgedRevisions {
     return { operation: this.#operations[id]!, revision: this.#matching.revisionOf(id) };
   }
 
-  /** Whether a lease can have ended by itself at a revision: after its TTL, and for good. */
+  /**
+   * Whether `lease` could have expired at revision `r`: its TTL had elapsed and no later put uses
+   * it.
+   */
   #mayHaveEnded(lease: bigint, r: number): boolean {
     const history = this.#leases.get(lease);
-    // With one id granted twice it is not known which life this is.
+    // If the ID was granted twice, it is unknown which grant applies.
     if (history === undefined || history.grants.length !== 1) return true;
     if (this.#places.lastPutOf(lease) > r) return false;
     const seenMs = this.#observations.firstSeenMs(r);
     return seenMs >= earliestEnd(history, seenMs, this.#timing).dueMs;
   }
 
-  /** Ids of requests that would have had these events; unused ones if there are any. */
+  /** Returns the IDs of requests that would have produced `events`, preferring unmatched ones. */
   #explanations(r: number, events: readonly LoggedEvent[], lease: bigint): number[] {
     if (events.length === 0) return [];
     const end = this.#callsBefore(r);
@@ -199,12 +210,15 @@ export class UnacknowledgedRevisions {
     );
   }
 
-  /** Whether nobody had been told of the revision when the request was called. */
+  /** Whether the request was sent before any client observed revision `r`. */
   #isCalledBefore(r: number, id: number): boolean {
     return this.#observations.floorAt(this.#operations[id]!.calledAt) < r;
   }
 
-  /** Operations from this id on were called when revision `r` had been told already. */
+  /**
+   * Returns the lowest ID such that all operations from it onward were sent after revision `r` was
+   * observed.
+   */
   #callsBefore(r: number): number {
     const { length } = this.#operations;
     if (!this.#isInCallOrder) return length;
@@ -214,7 +228,7 @@ export class UnacknowledgedRevisions {
     return end;
   }
 
-  /** All different effects that the revision may have had and that make the evidence. */
+  /** Returns all distinct possible effects of revision `r` that are consistent with `evidence`. */
   #guess(
     r: number,
     evidence: Evidence,
@@ -222,7 +236,7 @@ export class UnacknowledgedRevisions {
     readonly guesses: readonly Guess[];
     /** Keys that may have changed. */
     readonly reach: Set<string>;
-    /** There are more requests than were looked at. */
+    /** Whether there were too many candidate requests to evaluate them all. */
     readonly isTooMuch: boolean;
     readonly isLeaseEnd: boolean;
   } {
@@ -241,7 +255,7 @@ export class UnacknowledgedRevisions {
     for (const id of this.#unknown.ids) {
       if (this.#placed.has(id) || !this.#isCalledBefore(r, id)) continue;
       const operation = this.#operations[id]!;
-      // Where keys are unsure, so are comparisons: any branch may have been taken.
+      // A comparison on unsure keys could go either way, so include both branches.
       state.addReach(operation, reach);
       if (++count <= MAX_GUESSES) consider(id, state.effectOf(operation));
     }
@@ -291,7 +305,7 @@ function putOf(name: string, kv: mvccpb.KeyValue): LoggedEvent {
   return { type: PUT, name, kv, previous: null };
 }
 
-/** Whether the events make every value of the evidence. */
+/** Whether `events` produce every value in `evidence`. */
 function contains(events: readonly LoggedEvent[], evidence: Evidence): boolean {
   let found = 0;
   for (const event of events) {
@@ -303,7 +317,7 @@ function contains(events: readonly LoggedEvent[], evidence: Evidence): boolean {
   return found === evidence.size;
 }
 
-/** A text that is equal for equal effects. */
+/** Returns a map key that is equal for equal effects. */
 function effectKey(events: readonly LoggedEvent[]): string {
   return events
     .map(({ type, name, kv }) => JSON.stringify([type, name, `${kv.lease}`, [...kv.value]]))

@@ -1,6 +1,7 @@
 /**
- * Says what is wrong with a revision that no request with unknown outcome explains: a gap, an effect
- * that came twice, before its call or in spite of a refusal, a part of a lease's keys.
+ * Diagnoses a revision that no request with an unknown outcome explains. The cause may be a
+ * revision gap, a duplicate effect, an effect before its call or despite a rejection, or a partial
+ * deletion of a lease's keys.
  */
 
 import type { Operation } from "./history.ts";
@@ -13,9 +14,9 @@ import { EffectIndex } from "./unacknowledged-effects.ts";
 import type { ViolationList } from "./violation-list.ts";
 
 export interface UnexplainedHints {
-  /** The lease of the first key that went, or 0. */
+  /** The lease of the first deleted key, or 0. */
   readonly lease: bigint;
-  /** A request that would explain it, had it not made another revision. */
+  /** A request that would explain the revision but is already matched to another one. */
   readonly spent: { readonly operation: Operation; readonly revision: number } | null;
 }
 
@@ -25,7 +26,7 @@ export class UnexplainedEffects {
   readonly #observations: Observations;
   readonly #state: KnownState;
   readonly #violations: ViolationList;
-  /** Requests with known outcome, made when the first revision needs them. */
+  /** Index of requests with a known outcome. Built on first use. */
   #others: EffectIndex | null = null;
 
   constructor(parts: {
@@ -69,7 +70,7 @@ export class UnexplainedEffects {
     violations.report("P13", "unexplained effect", `${text}: no request may have done that`, []);
   }
 
-  /** An effect of a request that was refused, or that made another revision. */
+  /** Reports an effect of a request that was rejected or was acknowledged at another revision. */
   #reportKnownOutcome(text: string, events: readonly LoggedEvent[], lease: bigint): boolean {
     for (const id of this.#otherIndex().candidates(events, lease, this.#operations.length)) {
       const operation = this.#operations[id]!;
@@ -85,7 +86,7 @@ export class UnexplainedEffects {
     return false;
   }
 
-  /** An effect that came too early, or that is not quite the request's. */
+  /** Reports an effect that preceded its request or does not exactly match it. */
   #reportUnknownOutcome(
     r: number,
     text: string,

@@ -1,4 +1,4 @@
-/** The violations that one checker found, up to a number of them. */
+/** Collects the violations that one checker finds, up to a maximum. */
 
 import type { Operation } from "./history.ts";
 import { operationText } from "./operation-text.ts";
@@ -6,7 +6,7 @@ import type { PromiseId, Violation, ViolationKind } from "./violation.ts";
 
 export class ViolationList {
   readonly kept: Violation[] = [];
-  /** With those beyond the maximum. */
+  /** Total number of violations, including those beyond the maximum. */
   count = 0;
   readonly #max: number;
 
@@ -14,7 +14,7 @@ export class ViolationList {
     this.#max = max;
   }
 
-  /** The text names the first of the operations. */
+  /** Adds a violation, prefixing `text` with a description of the first operation. */
   report(
     promise: PromiseId,
     kind: ViolationKind,

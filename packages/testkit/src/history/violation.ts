@@ -1,8 +1,8 @@
-/** What a checker returns: a promise of docs/spec/reliability.md 1) that was not kept. */
+/** The result type of the checkers: a violation of a guarantee in docs/spec/reliability.md 1. */
 
 export type PromiseId = "P1" | "P2" | "P3" | "P4" | "P5" | "P6" | "P7" | "P8" | "P9" | "P13";
 
-/** The kind of a violation, for counting and for tests; the text is for people. */
+/** Machine-readable category of a violation, for statistics and tests. */
 export type ViolationKind =
   | "lost write"
   | "revision reused"
@@ -38,10 +38,10 @@ export type ViolationKind =
 export interface Violation {
   readonly promise: PromiseId;
   readonly kind: ViolationKind;
-  /** One line: what was due and what was there. */
+  /** One-line description of the expected and the actual behavior. */
   readonly text: string;
-  /** Ids of the operations involved. */
+  /** IDs of the operations involved. */
   readonly operations: readonly number[];
-  /** Ids of the watches involved. */
+  /** IDs of the watches involved. */
   readonly watches: readonly number[];
 }

@@ -1,13 +1,13 @@
 /**
- * Every clause of P5 for every watch, against the events of all revisions: ordered, unique,
- * reliable, atomic (a revision comes in one response), resumable, bookmarkable; the right filter,
- * content and previous value; nothing older than the asked start, neither event nor progress mark;
- * canceled by compaction only with reason. docs/spec/api.md 4.
+ * Checks every clause of P5 for every watch against the events of all revisions: ordered, unique,
+ * reliable, atomic (a revision arrives in one response), resumable and bookmarkable. Filters,
+ * content and previous values must be correct. No event or progress notification may be older than
+ * the requested start, and a cancellation for compaction must be justified. See docs/spec/api.md 4.
  *
- * What an open watch is still owed at the end of a run is known only to the harness, which waits
- * for it and then passes `deliveredThrough`. Revisions whose content stayed unsettled are not
- * compared. A watch from revision 0 begins wherever its member stood; from its created response's
- * revision on it is owed everything.
+ * Only the harness knows which events an open watch should have received by the end of a run. It
+ * waits for them and then passes `deliveredThrough`. Revisions with unknown content are not
+ * compared. A watch from revision 0 starts at its member's current revision and must receive every
+ * event after the revision in its created response.
  */
 
 import type { EventLog } from "./event-log.ts";
@@ -18,13 +18,15 @@ import { eventDifference, eventsText, previousDifference } from "./response-diff
 import type { Violation, ViolationKind } from "./violation.ts";
 
 export interface WatchCheckOptions {
-  /** Every watch still open at the end had time to get all events up to this revision. */
+  /**
+   * Every watch that is still open at the end must have received all events up to this revision.
+   */
   readonly deliveredThrough?: number;
-  /** Default 50. */
+  /** Defaults to 50. */
   readonly maxViolations?: number;
 }
 
-/** @param report - of the revision-order checker on the same history. */
+/** @param report - the revision-order checker's report for the same history. */
 export function checkWatches(
   history: History,
   report: { readonly log: EventLog; readonly observations: Observations },
@@ -60,7 +62,10 @@ export function checkWatches(
   return violations;
 }
 
-/** A client that resumes too late loses events itself; that would be the harness's fault. */
+/**
+ * Checks that the client did not skip events by resuming at too high a revision, which would be a
+ * harness bug.
+ */
 function checkResumption(
   before: SegmentCheck,
   segment: WatchSegment,
@@ -80,7 +85,7 @@ interface ProcessEnvironment {
 }
 
 class SegmentCheck {
-  /** Everything below was delivered; 0 while it is not known where the watch began. */
+  /** All revisions below this one were delivered. 0 while the start of the watch is unknown. */
   nextRevision: number;
   isCompacted = false;
   readonly #segment: WatchSegment;
@@ -89,12 +94,12 @@ class SegmentCheck {
   readonly #report: (kind: ViolationKind, text: string) => void;
   #isCreated = false;
   #isCanceled = false;
-  /** A watch from revision 0 may begin anywhere up to its created response's revision. */
+  /** A watch from revision 0 may start at any revision up to that of its created response. */
   #startIsOpen: boolean;
   #lastProgress = 0;
   #lastDelivered = 0;
   readonly #delivered = new Set<number>();
-  /** Events of the response before, if it ended with this revision. */
+  /** The revision of the last event in the previous response. */
   #lastOfResponse = 0;
   #fragments: LoggedEvent[] = [];
 
@@ -187,7 +192,7 @@ class SegmentCheck {
     if (revision >= this.nextRevision) this.nextRevision = revision + 1;
   }
 
-  /** All events of one response, fragments joined. */
+  /** Checks the events of one response, with its fragments joined. */
   #events(events: readonly LoggedEvent[], receipt: WatchReceipt): void {
     let from = 0;
     while (from < events.length) {
@@ -200,7 +205,7 @@ class SegmentCheck {
     this.#lastOfResponse = events.at(-1)!.kv.modRevision;
   }
 
-  /** The events of one revision within one response. */
+  /** Checks the events of one revision within one response. */
   #revision(revision: number, given: readonly LoggedEvent[], receipt: WatchReceipt): void {
     const { request } = this.#segment;
     if (revision < request.startRevision) {
@@ -246,7 +251,7 @@ class SegmentCheck {
     }
   }
 
-  /** An event that is not the next of its revision. */
+  /** Reports an event that is not the next one expected in its revision. */
   #misplaced(
     revision: number,
     event: LoggedEvent,
@@ -261,7 +266,10 @@ class SegmentCheck {
     else this.#report("watch order", text);
   }
 
-  /** Whether the rest of the revision comes in a later response, which is reported there. */
+  /**
+   * Whether the revision continues in a later response. The violation is then reported for that
+   * response.
+   */
   #splitsNext(revision: number, receipt: WatchReceipt): boolean {
     const { receipts } = this.#segment;
     const next = receipts
@@ -270,7 +278,7 @@ class SegmentCheck {
     return next?.response.events[0]?.kv?.modRevision === revision;
   }
 
-  /** Events of a revision that was passed already. */
+  /** Reports events of a revision that the watch has already passed. */
   #old(revision: number, given: readonly LoggedEvent[]): void {
     const text = `[${eventsText(given)}] came after revision ${this.nextRevision - 1}`;
     if (revision === this.#lastOfResponse && this.#delivered.has(revision)) {
@@ -284,13 +292,13 @@ class SegmentCheck {
     const previous = this.#segment.request.prevKv ? due.previous : null;
     const difference = previousDifference(previous, given.previous);
     if (difference === null) return;
-    // The revision before may be compacted by now.
+    // The previous revision may have been compacted by now.
     const isCompacted = this.#observations.compactCeilingAt(receivedAt) >= revision;
     if (given.previous === null && isCompacted) return;
     this.#report("watch previous", `at revision ${revision} of ${due.name}: ${difference}`);
   }
 
-  /** Nothing that the watch wants is left from nextRevision to `to`, both inclusive. */
+  /** Checks that there are no matching events from nextRevision to `to`, inclusive. */
   #nothingDue(to: number, kind: ViolationKind, when: string): void {
     const last = Math.min(to, this.#log.lastRevision);
     for (let r = Math.max(1, this.nextRevision); r <= last; r++) {
@@ -307,7 +315,10 @@ class SegmentCheck {
   }
 }
 
-/** The watch's last known revision plus one: where a client resumes. 0: from the start again. */
+/**
+ * Returns the revision at which to resume a watch: its last known revision plus one, or 0 to start
+ * over.
+ */
 export function resumeRevision(watch: Watch): number {
   let revision = 0;
   for (const { request, receipts } of watch.segments) {

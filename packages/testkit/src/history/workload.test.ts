@@ -11,7 +11,7 @@ function simulated(profile: WorkloadProfile, seed: number): History {
   return simulateHistory({ seed, operationsCount: 600, profiles: [profile], hasFaults: false });
 }
 
-test("WorkloadClient repeats itself from a seed", () => {
+test("WorkloadClient is deterministic for a given seed", () => {
   for (const profile of workloadProfiles) {
     const [a, b, c] = [7, 7, 8].map((seed) =>
       [...historyLines(simulated(profile, seed))].join("\n"),
@@ -28,7 +28,7 @@ test("WorkloadClient never puts the same value twice", () => {
       visitReach(operation, {
         put: (_name, { value, ignoreValue }) => {
           if (ignoreValue) return;
-          // A list holds the values before its last item as well.
+          // A list also contains earlier values; only its last item is new.
           const text = bytesToLatin1(value)
             .split(/[ ,]/)
             .filter((part) => part !== "");
@@ -46,7 +46,7 @@ test("WorkloadClient never puts the same value twice", () => {
   }
 });
 
-test("WorkloadClient uses what its profile is for", () => {
+test("WorkloadClient uses the methods that its profile is meant to exercise", () => {
   const wanted: { readonly [P in WorkloadProfile]: readonly Method[] } = {
     plain: ["Put", "DeleteRange", "Range"],
     transactions: ["Txn", "LeaseGrant", "LeaseKeepAlive", "LeaseRevoke", "LeaseTimeToLive"],
@@ -79,7 +79,7 @@ test("WorkloadClient uses what its profile is for", () => {
   }
 });
 
-test("WorkloadClient opens no more watches than it may", () => {
+test("WorkloadClient opens at most maxWatches watches", () => {
   const client = new WorkloadClient({
     profile: "plain",
     random: new SeededRandom(1),

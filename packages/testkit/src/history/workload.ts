@@ -1,12 +1,11 @@
 /**
- * What a client does next, from a seed: requests over about ten hot keys in six profiles. How a
- * step is carried out is not known here, so the simulator and the harness of real processes run the
- * same workloads.
+ * Seeded workload generator: requests on about ten hot keys, in six profiles. It does not execute
+ * the steps itself, so the simulator and the real-process harness can run the same workloads.
  *
  * A client has at most one request in flight. The executor calls `next`, performs the step, and
- * reports each operation that ended (with any outcome) through `ended`; the client learns leases,
- * revisions and pages from it. Values are unique in a run as long as client numbers are, so that
- * the author of an effect is found even when its request was never answered.
+ * passes each finished operation to `ended`, whatever its outcome. The client uses these to track
+ * leases, revisions and pagination. If client numbers are unique, so are the values in a run, which
+ * lets an effect be attributed to its request even without a response.
  */
 
 import { bytesToLatin1, EMPTY_BYTES, latin1ToBytes, type Random } from "@kvorum/base";
@@ -23,39 +22,45 @@ export const workloadProfiles = [
 ] as const;
 
 /**
- * `plain`: puts, deletes, reads of every kind. `transactions`: with leases and deletes.
- * `listWatch`: pages at one revision, watch from there, guarded updates. `compaction`: compacts
- * while it reads and watches the past. `locks`: a lock key on a lease, and writes that its create
- * revision guards. `listAppend`: compare-and-swap appends to lists, for the cycle checker.
+ * The mix of requests that a client sends.
+ * - `plain`: puts, deletes and all kinds of reads.
+ * - `transactions`: transactions with leases and deletes.
+ * - `listWatch`: a paginated list at one revision, a watch from that revision, and guarded updates.
+ * - `compaction`: compactions concurrent with historical reads and watches.
+ * - `locks`: a lock key attached to a lease, and writes guarded by its create revision.
+ * - `listAppend`: compare-and-swap appends to lists, for the cycle checker.
  */
 export type WorkloadProfile = (typeof workloadProfiles)[number];
 
 export type WorkloadStep =
   | { readonly kind: "call"; readonly call: Call }
-  /** Open one more watch of this client. The executor resumes it when its stream breaks. */
+  /** Open another watch for this client. The executor resumes it if its stream fails. */
   | { readonly kind: "watch"; readonly request: etcdserverpb.WatchCreateRequest }
   /** Cancel this client's oldest watch. */
   | { readonly kind: "unwatch" }
-  /** Ask for progress on the streams of this client's watches. */
+  /** Request a progress notification on this client's watch streams. */
   | { readonly kind: "progress" };
 
 export interface WorkloadOptions {
   readonly profile: WorkloadProfile;
   readonly random: Random;
-  /** Unique in the run. */
+  /** Client number. Must be unique within the run. */
   readonly client: number;
-  /** Clients with the same prefix share their keys; latin1. Default `hot/`. */
+  /** Key prefix (latin1). Clients with the same prefix share their keys. Defaults to `hot/`. */
   readonly prefix?: string;
-  /** Default 10. */
+  /** Defaults to 10. */
   readonly keysCount?: number;
-  /** Default 3. */
+  /** Defaults to 3. */
   readonly leaseTtlSeconds?: number;
-  /** Default 2; 0 for none. */
+  /** Defaults to 2; 0 disables watches. */
   readonly maxWatches?: number;
 }
 
 export const defaultWorkloadPrefix = "hot/";
-/** The lists of the profile `listAppend` lie apart: a deleted list would have no history. */
+/**
+ * A separate key prefix for the `listAppend` profile, because deleting a list would erase its
+ * history.
+ */
 export const listKeyPrefix = "list/";
 
 const EQUAL = 0;
@@ -70,7 +75,7 @@ const LEASE = 4;
 const PAGE_KEYS = 3;
 const FILLER = "abcdefghijklmnopqrstuvwxyz".repeat(40);
 
-/** The exclusive end of the keys that begin with a prefix whose last char is below 0xff. */
+/** Returns the exclusive range end for `prefix`, whose last character must be below 0xff. */
 export function prefixEnd(prefix: string): Uint8Array {
   const end = latin1ToBytes(prefix);
   end[end.length - 1]!++;
@@ -90,13 +95,13 @@ export class WorkloadClient {
   #watchesCount = 0;
   /** Leases that this client may still hold. */
   readonly #leases: bigint[] = [];
-  /** The highest revision that an answer named. */
+  /** The highest revision seen in a response. */
   #revision = 1;
   #compactRevision = 0;
-  /** Pages still to be read: from this key, at this revision. */
+  /** Start key and revision of the next page to read. */
   #page: { key: Uint8Array; revision: number } | null = null;
   #watchFrom: number | null = null;
-  /** Mod revisions as this client last saw them; 0 for absent. */
+  /** The mod revision that this client last saw for each key; 0 if the key was absent. */
   readonly #seen = new Map<string, number>();
   readonly #lists = new Map<string, { text: string; modRevision: number }>();
   #lock: { name: string; lease: bigint; createRevision: number; writesLeft: number } | null = null;
@@ -112,7 +117,7 @@ export class WorkloadClient {
     this.#maxWatches = options.maxWatches ?? 2;
   }
 
-  /** What to do now. */
+  /** Returns the next step to perform. */
   next(): WorkloadStep {
     if (this.#watchesCount > 0 && this.#chance(1, 40)) {
       if (this.#chance(1, 3)) {
@@ -138,7 +143,7 @@ export class WorkloadClient {
     }
   }
 
-  /** An operation of this client ended. */
+  /** Updates the client's state from one of its finished operations. */
   ended(operation: Operation): void {
     const revision = operation.answer?.header?.revision ?? 0;
     if (revision > this.#revision) this.#revision = revision;
@@ -213,7 +218,8 @@ export class WorkloadClient {
       );
     }
     if (roll < 30) return step(this.#read());
-    // Create, update or delete an object as last seen, and read it when it is another by now.
+    // Create, update or delete the object if it is unchanged since it was last seen. Otherwise read
+    // it.
     const name = this.#key();
     const key = latin1ToBytes(name);
     const seen = this.#seen.get(name) ?? 0;
@@ -259,7 +265,8 @@ export class WorkloadClient {
           failure: [requestOp({ range: { key } })],
         });
       }
-      // Given back by delete, by revoke, or by nobody: then the lease has to end it.
+      // Release the lock by deleting the key or revoking the lease, or abandon it until the lease
+      // expires.
       this.#lock = null;
       if (roll < 50) {
         return txn({
@@ -305,7 +312,7 @@ export class WorkloadClient {
       const key = latin1ToBytes(name);
       const { text, modRevision } = this.#lists.get(name)!;
       compares.push(compare(key, EQUAL, MOD, BigInt(modRevision)));
-      // Some only read, so that anti-dependencies arise.
+      // Some lists are only read, to create anti-dependencies.
       if (names.length > 1 && this.#chance(1, 3)) success.push(requestOp({ range: { key } }));
       else {
         const item = `${this.#client}.${this.#writesCount++}`;
@@ -338,7 +345,7 @@ export class WorkloadClient {
     return { method: "DeleteRange", request };
   }
 
-  /** A read of the present; one in ten of the past. */
+  /** Returns a read at the current revision or, one time in ten, at a past one. */
   #read(): Call {
     if (this.#chance(1, 10)) return this.#pastRead();
     return { method: "Range", request: this.#rangeRequest() };
@@ -407,7 +414,7 @@ export class WorkloadClient {
     }
   }
 
-  /** One to three operations; no two of them clash, in whatever order they come. */
+  /** Returns one to three operations that do not conflict with each other in any order. */
   #requestOps(taken: Set<string>, depth: number): etcdserverpb.RequestOp[] {
     const ops: etcdserverpb.RequestOp[] = [];
     for (let i = 1 + this.#random.below(3); i > 0; i--) {
@@ -463,7 +470,7 @@ export class WorkloadClient {
     return { kind: "watch", request };
   }
 
-  // -- what answers teach
+  // -- response handling
 
   #rangeEnded(
     request: etcdserverpb.RangeRequest,
@@ -537,7 +544,7 @@ export class WorkloadClient {
       if (outcome === "done") attempt.isGranted = true;
       else this.#lockAttempt = null;
     } else if (outcome !== "refused") {
-      // Of an unanswered grant the lease may exist: using it shows which.
+      // If the grant got no response, the lease may exist. Using it will show whether it does.
       this.#leases.push(response?.ID ?? requested);
       if (this.#leases.length > 4) this.#leases.shift();
     }
@@ -549,7 +556,7 @@ export class WorkloadClient {
     if (this.#lockAttempt?.lease === lease) this.#lockAttempt = null;
   }
 
-  // -- draws
+  // -- random values
 
   #key(): string {
     return `${this.#prefix}${this.#random.below(this.#keysCount)}`;
@@ -568,7 +575,7 @@ export class WorkloadClient {
     return (BigInt(this.#client + 1) << 32n) + BigInt(++this.#leasesCount);
   }
 
-  /** One key; with the given chance several. */
+  /** Returns a key range with probability `numerator / denominator`, and otherwise a single key. */
   #interval(numerator: number, denominator: number): { key: Uint8Array; rangeEnd: Uint8Array } {
     if (!this.#chance(numerator, denominator)) {
       return { key: latin1ToBytes(this.#key()), rangeEnd: EMPTY_BYTES };
@@ -633,7 +640,10 @@ function requestOp(op: {
   return message;
 }
 
-/** Whether the next page follows from the last key: no other order, nothing filtered out. */
+/**
+ * Whether the next page can start after the last key, which requires the default order and no
+ * filters.
+ */
 export function isPlainPage(request: etcdserverpb.RangeRequest): boolean {
   return (
     request.sortOrder === 0 &&

@@ -1,4 +1,4 @@
-/** The npm package `etcd3`, as Node programs use it, against the server under test. */
+/** Runs the npm client `etcd3` against the server under test, the way Node applications use it. */
 
 import assert from "node:assert/strict";
 import { after, before, test } from "node:test";
@@ -121,7 +121,7 @@ test("etcd3 grants, keeps alive and revokes leases", { skip }, () =>
   }),
 );
 
-test("etcd3 takes locks in turn and campaigns in an election", { skip }, () =>
+test("etcd3 acquires locks exclusively and campaigns in an election", { skip }, () =>
   withClient(async (client) => {
     const order: string[] = [];
     await Promise.all(
@@ -135,7 +135,7 @@ test("etcd3 takes locks in turn and campaigns in an election", { skip }, () =>
             order.push(`${name} out`);
           })
           .catch((error: unknown) => {
-            // etcd3 gives up where another client holds the lock.
+            // etcd3 fails instead of waiting if another client holds the lock.
             assert.match(String(error), /acquire a lock/);
           }),
       ),

@@ -1,4 +1,7 @@
-/** Debian's Go `etcdctl` 3.4 against the server under test: grpc-go's HTTP/2 and balancers. */
+/**
+ * Runs Debian's Go `etcdctl` 3.4 against the server under test, which exercises grpc-go's HTTP/2
+ * transport and balancers.
+ */
 
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
@@ -20,7 +23,7 @@ interface Output {
   readonly stderr: string;
 }
 
-/** Runs etcdctl to its end; never rejects for its exit code. */
+/** Runs etcdctl to completion. A non-zero exit code does not reject the promise. */
 function run(args: readonly string[], input = ""): Promise<Output> {
   return new Promise((resolve) => {
     const child = execFile(
@@ -82,7 +85,7 @@ test("etcdctl runs transactions", { skip }, async () => {
   assert.equal(await ok(["txn"], script), "FAILURE\n\n");
 });
 
-test("etcdctl watches, from now and from a revision", { skip }, async () => {
+test("etcdctl watches from the current revision and from a past one", { skip }, async () => {
   const put = JSON.parse(await ok(["put", "ctl/watch", "0", "-w", "json"])) as {
     header: { revision: number };
   };
@@ -118,7 +121,7 @@ test("etcdctl watches, from now and from a revision", { skip }, async () => {
   }
 });
 
-test("etcdctl compacts and sees what is gone", { skip }, async () => {
+test("etcdctl compacts, and reading a compacted revision fails", { skip }, async () => {
   const put = JSON.parse(await ok(["put", "ctl/compact", "1", "-w", "json"])) as {
     header: { revision: number };
   };
@@ -153,7 +156,7 @@ test("etcdctl handles leases", { skip }, async () => {
   assert.equal(await ok(["get", "ctl/lease"]), "");
 });
 
-test("etcdctl lists members and asks endpoints", { skip }, async () => {
+test("etcdctl lists members and queries endpoints", { skip }, async () => {
   const { clientUrl } = fixture.member;
   assert.match(
     await ok(["member", "list"]),
@@ -173,7 +176,7 @@ test("etcdctl lists members and asks endpoints", { skip }, async () => {
   assert.match(await ok(["version"]), /^etcdctl version: 3\./);
 });
 
-test("etcdctl takes a lock and runs a command under it", { skip }, async () => {
+test("etcdctl runs a command while holding a lock", { skip }, async () => {
   assert.equal(await ok(["lock", "ctl/lock", "echo", "under the lock"]), "under the lock\n");
 });
 
@@ -193,7 +196,7 @@ test("etcdctl handles users and roles while authentication is off", { skip }, as
   assert.match(gone.stderr, /etcdserver: user name not found/);
 });
 
-test("etcdctl is let in as far as its user may go", { skip }, async () => {
+test("etcdctl is limited to its user's permissions", { skip }, async () => {
   await ok(["put", "auth/a", "1"]);
   await ok(["put", "auth/b", "2"]);
   await ok(["role", "add", "writer"]);

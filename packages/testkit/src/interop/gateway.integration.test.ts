@@ -1,4 +1,4 @@
-/** The JSON gateway with curl, which speaks HTTP/1.1 and knows nothing of this project. */
+/** Tests the JSON gateway with curl, an independent HTTP/1.1 client. */
 
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
@@ -98,7 +98,7 @@ test("curl grants, renews and inspects a lease", { skip }, async () => {
   assert.equal(revoked.status, 200);
 });
 
-test("curl follows a watch as lines of JSON", { skip }, async () => {
+test("curl streams a watch as JSON lines", { skip }, async () => {
   const create = JSON.stringify({ create_request: { key: base64("gw/w") } });
   const url = `${fixture.member.clientUrl}/v3/watch`;
   let put: Promise<unknown> = Promise.resolve();

@@ -1,6 +1,6 @@
 /**
- * `@grpc/grpc-js` with messages loaded from this repository's .proto files: another HTTP/2 and
- * HPACK implementation (Node's nghttp2) and another protobuf one.
+ * Tests the server with `@grpc/grpc-js`, using messages loaded from this repository's .proto files.
+ * It provides independent implementations of HTTP/2 and HPACK (Node's nghttp2) and of protobuf.
  */
 
 import assert from "node:assert/strict";
@@ -77,7 +77,7 @@ function stream(client: Client, method: string): Stream {
   return call.call(client, new Metadata());
 }
 
-/** The next `count` messages of a stream. */
+/** Collects the next `count` messages of a stream. */
 function take(source: Stream, count: number): Promise<Message[]> {
   return new Promise((resolve, reject) => {
     const messages: Message[] = [];
@@ -105,7 +105,7 @@ test("grpc-js puts and ranges, large values included", { skip }, () =>
   }),
 );
 
-test("grpc-js sees codes and texts of errors", { skip }, () =>
+test("grpc-js receives error codes and messages", { skip }, () =>
   withService("KV", async (client) => {
     const cases: [string, Message, number, string][] = [
       ["Put", {}, 3, "etcdserver: key is not provided"],
@@ -208,7 +208,9 @@ test("grpc-js keeps a lease alive until it is revoked", { skip }, () =>
   }),
 );
 
-test("Lock and Election give turns, and Observe streams the leaders", { skip }, async () => {
+test("Lock and Election are mutually exclusive, and Observe streams leader changes", {
+  skip,
+}, async () => {
   const bytes = (text: string): Buffer => Buffer.from(text);
   const leases: unknown[] = [];
   await withService("Lease", async (client) => {
@@ -222,7 +224,7 @@ test("Lock and Election give turns, and Observe streams the leaders", { skip }, 
       hasTurn = true;
       return reply;
     });
-    // The answer to a call behind it: the second lock waits.
+    // Once a later call has completed, the second Lock call is known to be waiting.
     await assert.rejects(unary(client, "Unlock", { key: bytes("") }), { code: 2 });
     assert.equal(hasTurn, false);
     await unary(client, "Unlock", { key: first["key"] });
@@ -234,7 +236,8 @@ test("Lock and Election give turns, and Observe streams the leaders", { skip }, 
     const observe = (client as unknown as { Observe: (request: Message) => Stream }).Observe;
     const leaders = observe.call(client, { name });
     const seen = take(leaders, 2);
-    // Behind it on the same connection: by now the first leader was seen.
+    // This call follows Observe on the same connection, so by now Observe has seen the first
+    // leader.
     await unary(client, "Leader", { name });
     await unary(client, "Proclaim", { leader: won["leader"], value: bytes("two") });
     const values = (await seen).map((reply) => String((reply["kv"] as Message)["value"]));

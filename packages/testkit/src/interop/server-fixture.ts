@@ -1,6 +1,7 @@
 /**
- * The member that the interoperability tests of one file share: Kvorum when it is built, or the
- * server that KVORUM_TEST_SERVER names. When there is none, the tests skip and say why.
+ * A member shared by the interoperability tests of one file. It runs Kvorum, if built, or the
+ * server named by KVORUM_TEST_SERVER. If no server is available, the tests are skipped with a
+ * reason.
  */
 
 import { MemberProcess } from "../process/member-process.ts";
@@ -12,21 +13,24 @@ export class ServerFixture {
   readonly isKvorum: boolean;
   #member: MemberProcess | null = null;
 
-  /** @param missing - what else the tests need, from skipWithout(); false when all is there. */
+  /**
+   * @param missing - the result of skipWithout() for the tests' other requirements; false if all
+   *   are met.
+   */
   constructor(missing: string | false = false) {
     const server = serverUnderTest();
     this.skip = typeof server === "string" ? server : missing;
     this.isKvorum = typeof server !== "string" && server.isKvorum;
   }
 
-  /** For before(): starts the member unless the tests are skipped. */
+  /** Starts the member unless the tests are skipped. Call it from before(). */
   async start(): Promise<void> {
     const server = serverUnderTest();
     if (this.skip !== false || typeof server === "string") return;
     this.#member = await MemberProcess.start({ command: server });
   }
 
-  /** For after(). */
+  /** Kills the member and removes its directory. Call it from after(). */
   async stop(): Promise<void> {
     await this.#member?.dispose();
   }

@@ -1,4 +1,7 @@
-/** Traces as a collector gets them that is made of `@grpc/grpc-js` and another protobuf library. */
+/**
+ * Checks exported traces with a collector built on `@grpc/grpc-js` and an independent protobuf
+ * library.
+ */
 
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
@@ -17,7 +20,9 @@ import { freePorts } from "../process/ports.ts";
 import { serverUnderTest } from "../process/server-command.ts";
 import { TemporaryDirectory } from "../process/temporary-directory.ts";
 
-/** What the test looks at of OpenTelemetry's messages, with their numbers. */
+/**
+ * The subset of OpenTelemetry's messages that the tests inspect, with the original field numbers.
+ */
 const schema = `syntax = "proto3";
 package opentelemetry.proto.collector.trace.v1;
 service TraceService { rpc Export(Request) returns (Response); }
@@ -112,7 +117,9 @@ async function put(member: MemberProcess, flags: string): Promise<void> {
   assert.equal(response.status, 200, await response.text());
 }
 
-test("a put has a span below its caller's, with the log's work in it", { skip }, async (t) => {
+test("a put gets a child span of the caller's, with nested spans from propose to apply", {
+  skip,
+}, async (t) => {
   const { port, requests } = await collector(t);
   const member = await tracedMember(t, port);
   await put(member, "00");
@@ -140,7 +147,9 @@ test("a put has a span below its caller's, with the log's work in it", { skip },
   }
 });
 
-test("a member without its collector serves and stops as ever", { skip }, async (t) => {
+test("a member serves and shuts down normally if its collector is unreachable", {
+  skip,
+}, async (t) => {
   const [port] = await freePorts(1);
   const member = await tracedMember(t, port!);
   await put(member, "01");

@@ -21,7 +21,7 @@ const NOBODY = 65_534;
 const built = join(repositoryRoot, "dist", `${COMMAND}.cjs`);
 const skip = existsSync(built) ? false : "the commands are not bundled: npm run build";
 
-/** A bundle in a folder of its own, as an installation has it. */
+/** A copy of the bundle in a dedicated directory, as in an installation. */
 class Installation {
   readonly #directory = TemporaryDirectory.create({ name: "bundle" });
 
@@ -43,7 +43,9 @@ class Installation {
       .map((name) => join(this.path, name));
   }
 
-  /** The command must say its version, whatever lies in the folder. */
+  /**
+   * Runs the command and asserts that it prints its version, whatever the state of the cache files.
+   */
   start(options: { readonly flags?: readonly string[]; readonly uid?: number } = {}): void {
     const { flags = [], ...identity } = options;
     const argv = [...flags, join(this.path, `${COMMAND}.cjs`), "version"];
@@ -61,7 +63,7 @@ class Installation {
   }
 }
 
-test("a bundle keeps what was compiled at its first start, and uses it", { skip }, () => {
+test("a bundle writes a code cache on its first run and reuses it", { skip }, () => {
   using installation = new Installation();
   installation.start();
   const [cache, ...others] = installation.caches;
@@ -72,7 +74,7 @@ test("a bundle keeps what was compiled at its first start, and uses it", { skip 
   assert.ok(before.equals(readFileSync(cache)));
 });
 
-test("a bundle starts with a cache that is cut off, empty or damaged, and mends it", {
+test("a bundle starts with a truncated, empty or corrupt cache and rebuilds it", {
   skip,
 }, () => {
   using installation = new Installation();
@@ -89,16 +91,16 @@ test("a bundle starts with a cache that is cut off, empty or damaged, and mends 
     damage();
     installation.start();
     assert.deepEqual(installation.caches, [cache]);
-    // V8 does not compile to the same bytes each time.
+    // V8's compiled output is not deterministic.
     assert.ok(readFileSync(cache).length > 0.9 * whole.length);
   }
 });
 
-test("a cache that V8 refuses is made anew", { skip }, () => {
+test("a cache that V8 rejects is rebuilt", { skip }, () => {
   using installation = new Installation();
   installation.start();
   const cache = installation.caches[0]!;
-  // V8 knows by the length that this is other code.
+  // V8 detects changed source code by its length.
   const code = join(installation.path, `${COMMAND}.code.cjs`);
   writeFileSync(code, `${readFileSync(code, "latin1")}\n`);
   const refused = readFileSync(cache);
@@ -107,7 +109,7 @@ test("a cache that V8 refuses is made anew", { skip }, () => {
   assert.ok(!refused.equals(readFileSync(cache)));
 });
 
-test("a bundle keeps a cache for each set of flags, up to a bound", { skip }, () => {
+test("a bundle keeps one cache per set of flags, up to a limit", { skip }, () => {
   using installation = new Installation();
   for (let kilobytes = 901; kilobytes <= 910; kilobytes++) {
     installation.start({ flags: [`--stack-size=${kilobytes}`] });
@@ -126,13 +128,13 @@ test("a newer build drops the caches of the older one", { skip }, () => {
   assert.notEqual(installation.caches[0], older);
 });
 
-test("a bundle starts for a user who may not write beside it", {
+test("a bundle starts for a user without write access to its directory", {
   skip: skip === false && process.getuid?.() !== 0 ? "needs root to become someone else" : skip,
 }, () => {
   using installation = new Installation();
   installation.start({ uid: NOBODY });
   assert.deepEqual(installation.caches, []);
-  // What root has compiled serves everyone.
+  // Other users can use a cache written by root.
   installation.start();
   installation.start({ uid: NOBODY });
   assert.equal(installation.caches.length, 1);
@@ -145,7 +147,7 @@ const LIBRARY_PROGRAM = `
   });
 `;
 
-test("a library keeps what its first program needed, for those that come after it", {
+test("a library caches the code that its first application used and reuses it later", {
   skip,
 }, () => {
   using directory = TemporaryDirectory.create({ name: "library" });
@@ -169,7 +171,7 @@ test("a library keeps what its first program needed, for those that come after i
   assert.ok(before.equals(readFileSync(join(path, cache))));
 });
 
-test("stack traces name lines of the sources, also after a part was loaded", { skip }, () => {
+test("stack traces point to source lines, even after a lazy load", { skip }, () => {
   using directory = TemporaryDirectory.create({ name: "places" });
   const file = join(directory.path, "file");
   writeFileSync(file, "");

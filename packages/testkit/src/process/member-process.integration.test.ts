@@ -14,7 +14,7 @@ const servers: { label: string; command: ServerCommand | null }[] = [
 for (const { label, command } of servers) {
   const skip = command === null ? `${label} is not on this machine` : false;
 
-  test(`MemberProcess keeps data over SIGTERM and SIGKILL with ${label}`, { skip }, async () => {
+  test(`MemberProcess keeps data across SIGTERM and SIGKILL with ${label}`, { skip }, async () => {
     await using member = await MemberProcess.start({ command: command! });
     assert.ok(member.lastStartMs > 0);
     for (const signal of ["stop", "kill"] as const) {
@@ -40,7 +40,7 @@ for (const { label, command } of servers) {
     assert.ok(!existsSync(directory));
   });
 
-  test(`start() shows the output when ${label} refuses a flag`, { skip }, async () => {
+  test(`start() reports the output if ${label} rejects a flag`, { skip }, async () => {
     await using member = await MemberProcess.prepare({
       command: command!,
       flags: ["--no-such-flag"],

@@ -1,11 +1,11 @@
 /**
- * One member as a child process: started on free ports in a directory of its own, awaited through
- * /health, stopped by SIGTERM or SIGKILL, started again on the same data. Its output goes to a file
- * beside the data, not to a pipe, so that a busy harness can never block the member's logging; it
- * is shown when a start fails.
+ * Runs one member as a child process on free ports in a dedicated directory. Startup is detected
+ * through /health. The member can be stopped with SIGTERM or SIGKILL and restarted on the same
+ * data. Its output is included in startup errors. It goes to a file next to the data rather than to
+ * a pipe, so that a busy harness never blocks the member's logging.
  *
- * Only the process that was started here is ever signalled, by its handle. Every live child is
- * killed when this process exits, so that a failed test leaves nothing behind.
+ * Signals are sent only to the spawned process, through its handle. All running children are killed
+ * when this process exits, so that a failed test does not leak processes.
  */
 
 import { mkdirSync } from "node:fs";
@@ -24,18 +24,21 @@ export interface MemberOptions {
   readonly command: ServerCommand;
   /** Member name; default "m1". */
   readonly name?: string;
-  /** Flags after those that the harness sets (name, data directory, URLs, cluster). */
+  /** Extra flags, appended to those that the harness sets (name, data directory, URLs, cluster). */
   readonly flags?: readonly string[];
-  /** Client URLs beside the member's own, which stays plain HTTP. */
+  /** Additional client URLs. The primary one is always plain HTTP. */
   readonly furtherClientUrls?: readonly string[];
-  /** Parent of the fresh data directory; default the system's temporary directory. */
+  /** Parent of the new data directory. Defaults to the system's temporary directory. */
   readonly parentDirectory?: string | null;
-  /** How long a start may take until /health says true; default 30 s. */
+  /** How long to wait for /health to report true after a start. Defaults to HANG_LIMIT_MS. */
   readonly startTimeoutMs?: number;
 }
 
 const HEALTH_POLL_MS = 10;
-/** Of a long start: who asks all the time takes the processor from whom it waits for. */
+/**
+ * Poll interval as a fraction of the elapsed startup time, so that polling does not take CPU time
+ * from a slow start.
+ */
 const HEALTH_POLL_SHARE = 0.02;
 
 export class MemberProcess {
@@ -66,7 +69,7 @@ export class MemberProcess {
     this.#child = new ServerChild(join(this.#directory.path, "output.log"));
   }
 
-  /** A stopped member with an empty data directory and ports of its own. */
+  /** Creates a member with an empty data directory and free ports, without starting it. */
   static async prepare(options: MemberOptions): Promise<MemberProcess> {
     const member = new MemberProcess(options);
     const [clientPort, peerPort] = await freePorts(2);
@@ -75,7 +78,7 @@ export class MemberProcess {
     return member;
   }
 
-  /** A running, healthy one-member cluster. */
+  /** Starts a single-member cluster and waits until it is healthy. */
   static async start(options: MemberOptions): Promise<MemberProcess> {
     for (let attempt = 0; ; attempt++) {
       const member = await MemberProcess.prepare(options);
@@ -84,7 +87,7 @@ export class MemberProcess {
         return member;
       } catch (error) {
         await member.dispose();
-        // Someone else may have taken the port between its choice and the bind.
+        // Another process may have taken the port before the member could bind it.
         const portTaken =
           error instanceof StartError && /address already in use/i.test(error.output);
         if (!portTaken || attempt === 3) throw error;
@@ -104,22 +107,22 @@ export class MemberProcess {
     return `http://127.0.0.1:${this.#peerPort}`;
   }
 
-  /** The process id while it runs, else null. */
+  /** The process ID, or null if the member is not running. */
   get pid(): number | null {
     return this.#child.pid;
   }
 
-  /** What the process has printed since its last start, both streams. */
+  /** Combined stdout and stderr since the last start. */
   get output(): string {
     return this.#child.output;
   }
 
-  /** From spawn to the first healthy answer, of the last start. */
+  /** Duration of the last start, from spawn to the first healthy response. */
   get lastStartMs(): number {
     return this.#lastStartMs;
   }
 
-  /** The flags with which the member is started. */
+  /** The command line used to start the member. */
   get argv(): readonly string[] {
     const { peerUrl } = this;
     const clientUrls = [this.clientUrl, ...this.#furtherClientUrls].join(",");
@@ -149,7 +152,7 @@ export class MemberProcess {
 
   /**
    * Starts the process and waits until it is healthy.
-   * @throws StartError when the process ends first or the time runs out (it is killed then).
+   * @throws StartError if the process exits first, or on timeout (in which case it is killed).
    */
   async start(): Promise<void> {
     const startedAtMs = performance.now();
@@ -178,12 +181,12 @@ export class MemberProcess {
     this.#lastStartMs = performance.now() - startedAtMs;
   }
 
-  /** SIGTERM, and SIGKILL if the process is still there after `graceMs`. */
+  /** Sends SIGTERM, then SIGKILL if the process is still running after `graceMs`. */
   stop(graceMs = 15_000): Promise<ExitState> {
     return this.#child.stop(graceMs);
   }
 
-  /** SIGKILL; resolves when the process is gone. */
+  /** Sends SIGKILL and resolves when the process has exited. */
   kill(): Promise<ExitState> {
     return this.#child.kill();
   }
@@ -193,7 +196,7 @@ export class MemberProcess {
     await this.start();
   }
 
-  /** Resolves when the process has ended by itself or by a signal. */
+  /** Resolves when the process exits, normally or by a signal. */
   get exited(): Promise<ExitState> {
     return this.#child.exited;
   }
@@ -209,7 +212,7 @@ export class MemberProcess {
   }
 }
 
-/** A small part of what it costs to ask for /health in vain. */
+/** Whether the port accepts connections. Much cheaper than a failed /health request. */
 function isListening(port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const socket = connect(port, "127.0.0.1");
@@ -221,7 +224,7 @@ function isListening(port: number): Promise<boolean> {
   });
 }
 
-/** True when /health on this port answers {"health":"true"}. */
+/** Whether /health on `port` returns {"health":"true"}. */
 export function isHealthy(port: number, timeoutMs = 1000): Promise<boolean> {
   return new Promise((resolve) => {
     const request = httpRequest(

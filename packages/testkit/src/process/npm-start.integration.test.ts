@@ -1,4 +1,7 @@
-/** `npm start` in a checkout: a member that ends with it, however it is told to. */
+/**
+ * Checks that the member launched by `npm start` in a checkout exits with it, however it is
+ * stopped.
+ */
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
@@ -27,10 +30,10 @@ async function isListening(port: number): Promise<boolean> {
 
 for (const { name, launcher, signal } of [
   { name: "SIGTERM", launcher: [], signal: "SIGTERM" },
-  // npm itself passes no signal on.
+  // npm itself does not forward signals.
   { name: "the end of its parent", launcher: ["sh", "-c", '"$0" "$@" & wait'], signal: "SIGKILL" },
 ] as const) {
-  test(`npm start ends its member on ${name}`, { skip }, async () => {
+  test(`npm start stops its member on ${name}`, { skip }, async () => {
     using directory = TemporaryDirectory.create({ name: "start" });
     const [clientPort, peerPort] = await freePorts(2);
     const client = `http://127.0.0.1:${clientPort}`;

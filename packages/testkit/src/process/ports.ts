@@ -1,5 +1,5 @@
 /**
- * Another process can still take a free port before its user does: a member that fails to bind says so,
- * and MemberProcess repeats its start with fresh ones.
+ * Another process can take a free port before the caller binds it. The member then reports the bind
+ * failure, and MemberProcess retries with new ports.
  */
 export { freePorts } from "@kvorum/base/system";

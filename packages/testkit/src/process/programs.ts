@@ -1,12 +1,12 @@
-/**
- * Programs of the machine that a test may need, and the plain message with which a test skips
- * when one is missing.
- */
+/** Finds the executables that a test needs, and builds the skip message if one is missing. */
 
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
 
-/** The absolute path of an executable on PATH, or null. A name with a slash is taken as a path. */
+/**
+ * Returns the absolute path of an executable on PATH, or null. A name with a slash is treated as a
+ * path.
+ */
 export function findProgram(name: string): string | null {
   const candidates = name.includes("/")
     ? [name]
@@ -19,15 +19,15 @@ export function findProgram(name: string): string | null {
       accessSync(candidate, constants.X_OK);
       return candidate;
     } catch {
-      // Not here: the next directory may have it.
+      // Try the next directory.
     }
   }
   return null;
 }
 
 /**
- * The value of a test's `skip` option: false when all programs are there, else a message that
- * names those that are missing.
+ * Returns the value for a test's `skip` option: false if all executables are found, otherwise a
+ * message that lists the missing ones.
  */
 export function skipWithout(...names: readonly string[]): string | false {
   const missing = names.filter((name) => findProgram(name) === null);

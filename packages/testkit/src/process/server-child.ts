@@ -1,9 +1,9 @@
 /**
- * One server program as a child process: spawned with its output in a file, signalled only by its
- * handle, and killed at the latest when this process ends. A pipe is not used for the output, so
- * that a busy harness can never block the logging of what it tests.
+ * Runs a server as a child process. It is signalled only through its handle and is killed when this
+ * process exits. Its output goes to a file rather than a pipe, so that a busy harness never blocks
+ * the server's logging.
  *
- * What the program is told, and when it counts as started, is the caller's matter.
+ * The caller supplies the arguments and decides when the server is ready.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -15,11 +15,11 @@ export interface ExitState {
   readonly signal: NodeJS.Signals | null;
 }
 
-/** A start that ended before the member was healthy. */
+/** Thrown if a member exits or times out before it becomes healthy. */
 export class StartError extends Error {
   override readonly name = "StartError";
   readonly exit: ExitState | null;
-  /** What the process had printed. */
+  /** The output of the process. */
   readonly output: string;
 
   constructor(message: string, state: { exit: ExitState | null; output: string }) {
@@ -37,39 +37,42 @@ function killChildrenOnExit(): void {
 }
 
 export class ServerChild {
-  /** Where the output of all starts goes, one after the other. */
+  /** The file to which the output of every run is appended. */
   readonly logPath: string;
   #child: ChildProcess | null = null;
   #exit: ExitState | null = null;
   #exited: Promise<ExitState> = Promise.resolve({ code: null, signal: null });
-  /** Where the output of the last start begins in the log file. */
+  /** Offset in the log file at which the output of the latest run starts. */
   #logStart = 0;
 
   constructor(logPath: string) {
     this.logPath = logPath;
   }
 
-  /** The process id while it runs, else null. */
+  /** The process ID, or null if the process is not running. */
   get pid(): number | null {
     return this.#child?.pid ?? null;
   }
 
-  /** How the last start ended; null while it runs, and before the first. */
+  /** How the last run exited. Null while the process is running and before the first start. */
   get exit(): ExitState | null {
     return this.#exit;
   }
 
-  /** Resolves when the process has ended by itself or by a signal. */
+  /** Resolves when the process exits, normally or by a signal. */
   get exited(): Promise<ExitState> {
     return this.#exited;
   }
 
-  /** What the process has printed since its last start, both streams. */
+  /** Combined stdout and stderr since the last start. */
   get output(): string {
     return readFileSync(this.logPath).subarray(this.#logStart).toString("utf8");
   }
 
-  /** @throws Error while the last start still runs. A program that cannot be run ends at once. */
+  /**
+   * Spawns the process. A spawn failure is reported as an immediate exit.
+   * @throws Error if the process is already running.
+   */
   start(argv: readonly string[]): void {
     if (this.#child !== null) throw new Error(`${argv[0]} is already running`);
     this.#exit = null;
@@ -89,13 +92,13 @@ export class ServerChild {
     this.#child?.kill(name);
   }
 
-  /** SIGKILL; resolves when the process is gone. */
+  /** Sends SIGKILL and resolves when the process has exited. */
   async kill(): Promise<ExitState> {
     this.#child?.kill("SIGKILL");
     return this.#exited;
   }
 
-  /** SIGTERM, and SIGKILL if the process is still there after `graceMs`. */
+  /** Sends SIGTERM, then SIGKILL if the process is still running after `graceMs`. */
   async stop(graceMs: number): Promise<ExitState> {
     const child = this.#child;
     if (child === null) return this.#exited;
@@ -134,7 +137,7 @@ export function describeExit(state: ExitState): string {
   return state.signal !== null ? `signal ${state.signal}` : `exit code ${state.code}`;
 }
 
-/** The environment without the variables through which etcd takes flags. */
+/** Returns the environment without the variables that etcd reads as flags. */
 function cleanEnvironment(): NodeJS.ProcessEnv {
   const environment: NodeJS.ProcessEnv = {};
   for (const [name, value] of Object.entries(process.env)) {

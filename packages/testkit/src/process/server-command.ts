@@ -1,7 +1,8 @@
 /**
- * Which program plays the member: Kvorum, as built in this repository, or the reference server of
- * the machine. Both take etcd's flags. The tests of Kvorum can be proved against the reference by
- * setting KVORUM_TEST_SERVER=reference (or to the path of any etcd-like program).
+ * Selects the server binary to run as a member: Kvorum as built in this repository, or the
+ * reference server installed on the host. Both accept etcd's flags. To validate the tests against
+ * the reference, set KVORUM_TEST_SERVER to `reference` or to the path of any etcd-compatible
+ * binary.
  */
 
 import { existsSync } from "node:fs";
@@ -12,9 +13,9 @@ import { repositoryRoot } from "./shared-files.ts";
 export interface ServerCommand {
   /** Short name for messages and tables. */
   readonly label: string;
-  /** Program and leading arguments; etcd's flags follow. */
+  /** The executable and its leading arguments; etcd's flags are appended. */
   readonly argv: readonly [string, ...string[]];
-  /** True for Kvorum: 3.7.1 behaviour, damage reports that name file and offset. */
+  /** True for Kvorum, which behaves like etcd 3.7.1 and reports corruption with file and offset. */
   readonly isKvorum: boolean;
 }
 
@@ -25,13 +26,13 @@ export function referenceServer(): ServerCommand | null {
   return { label: "etcd", argv: [path], isKvorum: false };
 }
 
-/** Kvorum's own member as users start it, or null while `packages/etcd` is not built. */
+/** The command that users run to start Kvorum, or null if `packages/etcd` is not built. */
 export function kvorumServer(): ServerCommand | null {
   if (!existsSync(join(repositoryRoot, "packages/etcd/dist/main.js"))) return null;
   return { label: "kvorum", argv: [join(repositoryRoot, "bin/etcd")], isKvorum: true };
 }
 
-/** The server that integration tests examine, or the reason why there is none. */
+/** Returns the server that integration tests run against, or the reason why none is available. */
 export function serverUnderTest(): ServerCommand | string {
   const wanted = process.env["KVORUM_TEST_SERVER"] ?? "";
   if (wanted === "") {

@@ -1,4 +1,7 @@
-/** A member under a service manager that believes only the main process, as systemd does. */
+/**
+ * Runs a member under a service manager that, like systemd, accepts notifications only from the
+ * main process.
+ */
 
 import assert from "node:assert/strict";
 import { join } from "node:path";
@@ -12,7 +15,9 @@ import { TemporaryDirectory } from "./temporary-directory.ts";
 const command = kvorumServer();
 const skip = command === null ? "packages/etcd is not built" : skipWithout("python3");
 
-test("a member itself tells of its readiness, its life and its stop", { skip }, async () => {
+test("the main process sends the READY, WATCHDOG and STOPPING notifications", {
+  skip,
+}, async () => {
   using directory = TemporaryDirectory.create({ name: "notify" });
   const socket = join(directory.path, "notify");
   const receiver = await DatagramReceiver.listen(socket);

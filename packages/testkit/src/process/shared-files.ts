@@ -1,7 +1,7 @@
 /**
- * Files beside the repository that tests read but never copy: recorded outputs of etcd 3.7.1 and
- * other peers' test data. They lie in `../shared` next to the repository root; whoever has only
- * the repository skips those tests.
+ * Files outside the repository that tests read but never copy: recorded output of etcd 3.7.1 and
+ * test data from other implementations. They are stored in `../shared`, relative to the repository
+ * root. Tests that need them are skipped if they are missing.
  */
 
 import { existsSync, readFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 /** The directory that holds the workspaces' package.json. */
 export const repositoryRoot: string = findRoot(dirname(fileURLToPath(import.meta.url)));
 
-/** The path of a shared file or directory, or null when it is not there. */
+/** Returns the path of a shared file or directory, or null if it does not exist. */
 export function sharedPath(relative: string): string | null {
   const path = join(repositoryRoot, "..", "shared", relative);
   return existsSync(path) ? path : null;
@@ -23,7 +23,7 @@ export function skipWithoutShared(...relatives: readonly string[]): string | fal
   return missing.length === 0 ? false : `shared files missing: ${missing.join(", ")}`;
 }
 
-/** The records of a file with one JSON value in each line, such as `golden/x.jsonl`. */
+/** Parses a shared JSON Lines file, such as `golden/x.jsonl`. */
 export function readSharedJsonLines(relative: string): unknown[] {
   const path = sharedPath(relative);
   if (path === null) throw new Error(`no shared file ${relative}`);

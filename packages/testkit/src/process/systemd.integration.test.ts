@@ -1,7 +1,7 @@
 /**
- * The unit of a release under a real systemd, as it is shipped: Type=notify, an ordinary user, its own
- * directory. The manager runs in namespaces with its own hierarchy of control groups, and knows no other
- * units.
+ * Runs the release's unit file, as shipped, under a real systemd: Type=notify, an unprivileged user
+ * and a dedicated directory. systemd runs in separate namespaces with a private cgroup hierarchy
+ * and loads no other units.
  */
 
 import assert from "node:assert/strict";
@@ -14,14 +14,20 @@ import { repositoryRoot } from "./shared-files.ts";
 import { TemporaryDirectory } from "./temporary-directory.ts";
 
 const SYSTEMD = "/lib/systemd/systemd";
-/** Where systemd 252 of Debian 12 keeps its processes; hosts with other layouts skip. */
+/**
+ * The cgroup hierarchies that systemd 252 uses on Debian 12. The test is skipped on hosts with
+ * other layouts.
+ */
 const HIERARCHIES = ["/sys/fs/cgroup/systemd", "/sys/fs/cgroup/unified"];
 
 const isRoot = process.getuid?.() === 0 ? false : "needs root: namespaces of its own";
 const noGroups = HIERARCHIES.every((path) => existsSync(path)) ? false : "needs hybrid cgroups";
 const skip = isRoot || noGroups || skipWithout(SYSTEMD, "systemctl", "unshare", "setpriv");
 
-/** Starts BOOT in its own branch of the hierarchies. $1: its name, $2: BOOT, then BOOT's arguments. */
+/**
+ * Runs BOOT in a new cgroup in each hierarchy. $1 is the cgroup name and $2 is BOOT, followed by
+ * BOOT's arguments.
+ */
 const ENTER = `
 for hierarchy in ${HIERARCHIES.join(" ")}; do
   mkdir "$hierarchy/$1"
@@ -33,10 +39,13 @@ exec unshare --cgroup --mount --pid --fork --kill-child --mount-proc --net --uts
   sh -ec "$boot" sh "$@"
 `;
 
-/** Only a hang takes so long. */
+/** Generous timeout that only a hang exceeds. */
 const LIMIT_MS = 1_800_000;
 
-/** Makes what systemd changes or reads private, then becomes it. $1: the checkout, $2: a work folder. */
+/**
+ * Isolates everything that systemd reads or changes, then execs systemd. $1 is the checkout and $2
+ * a work directory.
+ */
 const BOOT = `
 ip link set lo up
 umount -l /sys/fs/cgroup
@@ -67,7 +76,7 @@ exec setpriv --bounding-set -sys_time,-sys_boot,-sys_module,-sys_rawio \\
   ${SYSTEMD} --system --unit=session.service --log-target=console
 `;
 
-/** The only thing that this systemd is told to do; it ends with it. */
+/** The only unit that systemd is asked to start. systemd exits when it finishes. */
 const SESSION_UNIT = `
 [Unit]
 DefaultDependencies=no
@@ -91,7 +100,7 @@ systemctl stop etcd
 show Result
 `;
 
-test("the unit of a release is active, beats and stops under systemd", { skip }, () => {
+test("the release's unit starts, pings the watchdog and stops under systemd", { skip }, () => {
   using directory = TemporaryDirectory.create({ name: "systemd" });
   const file = (name: string) => join(directory.path, name);
   writeFileSync(file("session.service"), SESSION_UNIT);

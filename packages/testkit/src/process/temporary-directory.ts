@@ -1,4 +1,4 @@
-/** A directory of its own for each user, below the system's temporary directory. */
+/** A uniquely named directory, by default under the system's temporary directory. */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

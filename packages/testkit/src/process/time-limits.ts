@@ -1,16 +1,16 @@
-/** Limits of time that hold on a machine which does other things as well. */
+/** Timeouts that are reliable on a busy host. */
 
 import { availableParallelism, loadavg } from "node:os";
 
-/** For waits that end with an event: only a hang takes so long, however busy the machine is. */
+/** Timeout for waiting on an event. Only a hang exceeds it, however busy the host is. */
 export const HANG_LIMIT_MS = 180_000;
 
-/** Programs for each processor that the tests themselves keep running. */
+/** Load per CPU that the tests themselves cause. */
 const OWN_SHARE = 2;
 
 /**
- * A promise in time, as it can be kept here and now: as it is, unless other work has the processors
- * too. With N programs for each of them, everything takes N times as long.
+ * Scales a time limit by the host's load, since N runnable processes per CPU make everything take N
+ * times as long. Returns `limitMs` unchanged unless other work is competing for the CPUs.
  */
 export function stretched(limitMs: number): number {
   const share = loadavg()[0]! / availableParallelism();

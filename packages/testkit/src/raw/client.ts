@@ -1,6 +1,6 @@
 /**
- * Promises over a RawConnection, for tests that compare: a failed call is a value with status and
- * text, not an exception. Nothing is retried or hidden.
+ * A promise API over RawConnection for comparison tests. A failed call resolves with its status and
+ * message instead of throwing. No call is retried and no error is suppressed.
  */
 
 import type { MethodDescriptor } from "@kvorum/proto";
@@ -12,15 +12,15 @@ import type { HeaderField } from "./hpack.ts";
 export interface RawReply {
   /** gRPC status; 0 is OK. */
   readonly status: number;
-  /** The status text; "" with OK. */
+  /** The status message; empty if the status is OK. */
   readonly message: string;
-  /** The reply's bytes; null when there was none. */
+  /** The encoded response, or null if there was none. */
   readonly body: Uint8Array | null;
 }
 
 export interface CallOptions {
   readonly metadata?: readonly HeaderField[];
-  /** The client resets the call after this time; the reply is then status 4, made here. */
+  /** After this time the client resets the stream and returns status 4 (DeadlineExceeded). */
   readonly timeoutMs?: number;
 }
 
@@ -45,7 +45,7 @@ export class RawClient {
     return new RawClient(await RawConnection.connect(options));
   }
 
-  /** One unary call with the request's bytes. */
+  /** Makes a unary call with an encoded request. */
   call(path: string, request: Uint8Array, options: CallOptions = {}): Promise<RawReply> {
     return new Promise((resolve) => {
       let body: Uint8Array | null = null;
@@ -69,7 +69,10 @@ export class RawClient {
     });
   }
 
-  /** One unary call with a message; the reply is decoded. @throws Error unless the status is OK. */
+  /**
+   * Makes a unary call, encoding the request and decoding the response.
+   * @throws Error unless the status is OK.
+   */
   async invoke<T>(name: string, request: object, options: CallOptions = {}): Promise<T> {
     const method = etcdMethod(name);
     const reply = await this.call(method.path, method.request.encode(request), options);

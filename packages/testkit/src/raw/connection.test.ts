@@ -34,7 +34,7 @@ function frame(message: Uint8Array): Buffer {
   return framed;
 }
 
-/** Answers with the request's own message, its status and text taken from the path. */
+/** Echoes the request message, with the status code and status message taken from the path. */
 function echo(stream: ServerHttp2Stream, path: string): void {
   const parts: Buffer[] = [];
   stream.on("data", (part: Buffer) => parts.push(part));
@@ -64,7 +64,7 @@ test("call() returns the message and status when the server echoes messages of m
   });
 });
 
-test("call() keeps replies apart when many calls run at once", async () => {
+test("call() matches responses to concurrent calls", async () => {
   await withServer(echo, async (port) => {
     using client = await RawClient.connect({ port });
     const replies = await Promise.all(
@@ -77,7 +77,7 @@ test("call() keeps replies apart when many calls run at once", async () => {
   });
 });
 
-test("call() reports status and percent-decoded text when the server refuses", async () => {
+test("call() reports the status and percent-decoded message if the server rejects the call", async () => {
   await withServer(
     (stream) => {
       stream.respond(
@@ -98,7 +98,7 @@ test("call() reports status and percent-decoded text when the server refuses", a
   );
 });
 
-test("call() ends with Internal when the server resets the stream", async () => {
+test("call() fails with Internal if the server resets the stream", async () => {
   await withServer(
     (stream) => stream.close(2),
     async (port) => {
@@ -110,7 +110,7 @@ test("call() ends with Internal when the server resets the stream", async () => 
   );
 });
 
-test("call() ends with Unavailable when the server goes away", async () => {
+test("call() fails with Unavailable if the server disconnects", async () => {
   await withServer(
     (stream) => stream.session?.destroy(),
     async (port) => {
@@ -123,7 +123,7 @@ test("call() ends with Unavailable when the server goes away", async () => {
   );
 });
 
-test("call() ends with DeadlineExceeded when no reply comes in time", async () => {
+test("call() fails with DeadlineExceeded if no response arrives in time", async () => {
   await withServer(
     () => undefined,
     async (port) => {
@@ -135,7 +135,7 @@ test("call() ends with DeadlineExceeded when no reply comes in time", async () =
   );
 });
 
-test("stream() gets messages cut at any byte, in order, before its end", async () => {
+test("stream() reassembles messages split at any byte and delivers them in order before closing", async () => {
   const random = new SeededRandom(7);
   const messages = Array.from({ length: 200 }, () => random.bytes(random.below(2000)));
   const bytes = Buffer.concat(messages.map(frame));

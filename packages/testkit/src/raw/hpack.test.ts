@@ -24,13 +24,13 @@ test("decodeHuffman() reads the examples of RFC 7541 appendix C", () => {
   );
 });
 
-test("decodeHuffman() refuses padding that is too long or not all ones", () => {
+test("decodeHuffman() rejects padding that is too long or not all ones", () => {
   assert.throws(() => decodeHuffman(hex("ff"), 0, 1), /padding/);
   assert.throws(() => decodeHuffman(hex("00"), 0, 1), /padding/);
   assert.throws(() => decodeHuffman(hex("ffffffff"), 0, 4), /end-of-string/);
 });
 
-test("HpackDecoder reads the responses of RFC 7541 C.6, table evictions by size update included", () => {
+test("HpackDecoder decodes the responses of RFC 7541 C.6, including evictions after a size update", () => {
   const decoder = new HpackDecoder();
   decode(decoder, "3fe1 01"); // table of 256 bytes
   assert.deepEqual(
@@ -53,7 +53,7 @@ test("HpackDecoder reads the responses of RFC 7541 C.6, table evictions by size 
   ]);
 });
 
-test("HpackDecoder forgets remembered blocks when the table changes", () => {
+test("HpackDecoder invalidates cached blocks when the dynamic table changes", () => {
   const decoder = new HpackDecoder();
   decode(decoder, "40 01 61 01 62"); // a: b
   assert.deepEqual(decode(decoder, "be"), [["a", "b"]]);

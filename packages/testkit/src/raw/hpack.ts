@@ -1,10 +1,11 @@
 /**
- * HPACK (RFC 7541) for a test client: a full decoder of response headers, and an encoder of
+ * HPACK (RFC 7541) for a test client: a full decoder for response headers, and an encoder for
  * request headers that indexes each field once, as real clients do.
  *
- * Written apart from `@kvorum/http2`, so that a mistake there cannot hide in its own mirror.
- * A response block that changed no table decodes to the same fields until the table changes:
- * recent blocks are remembered, so that a load generator pays a comparison for each reply.
+ * It is independent of `@kvorum/http2`, so that a bug there is not masked by the same bug here. A
+ * header block that does not modify the dynamic table decodes to the same fields until the table
+ * changes. Recent blocks are therefore cached, and a load generator needs only a byte comparison
+ * per response.
  */
 
 import { assert, bytesToLatin1 } from "@kvorum/base";
@@ -12,7 +13,7 @@ import { decodeHuffman } from "./huffman-code.ts";
 
 export type HeaderField = readonly [name: string, value: string];
 
-/** What a client needs of a response's headers or trailers. */
+/** The decoded headers or trailers of a response. */
 export interface ResponseHeaders {
   readonly fields: readonly HeaderField[];
   /** `:status`, or "" in trailers. */
@@ -105,7 +106,7 @@ export class HpackDecoder {
   #nextPlace = 0;
   #position = 0;
 
-  /** Decodes one whole block, the bytes `start..end`. */
+  /** Decodes the complete header block in `bytes[start..end]`. */
   decode(bytes: Uint8Array, start: number, end: number): ResponseHeaders {
     const length = end - start;
     for (const block of this.#remembered) {
@@ -208,9 +209,9 @@ export class HpackDecoder {
 }
 
 /**
- * Encodes request headers. The first time a field is used it is sent as a literal that enters the
- * server's table, later by its index, so a repeated request is a block of a few bytes. Nothing is
- * ever evicted: fields beyond the table's size are sent as plain literals.
+ * Encodes request headers. A field is first sent as a literal with incremental indexing and
+ * afterwards as an index, so a repeated request takes only a few bytes. Entries are never evicted;
+ * fields that do not fit in the table are sent as plain literals.
  */
 export class HpackEncoder {
   readonly #places = new Map<string, number>();
@@ -218,12 +219,16 @@ export class HpackEncoder {
   #insertsCount = 0;
   #tableBytes = 0;
 
-  /** @param options.indexing - false: literals only, nothing enters the server's table. */
+  /**
+   * @param options.indexing - if false, only literals are sent and the dynamic table is not used.
+   */
   constructor(options: { indexing: boolean }) {
     this.#indexing = options.indexing;
   }
 
-  /** Grows with each new field: a block stays valid as long as this number does not change. */
+  /**
+   * Number of insertions into the dynamic table. An encoded block stays valid until this changes.
+   */
   get insertsCount(): number {
     return this.#insertsCount;
   }
@@ -307,7 +312,7 @@ function summarize(fields: readonly HeaderField[]): ResponseHeaders {
   return { fields, httpStatus, grpcStatus, grpcMessage };
 }
 
-/** gRPC's percent-encoding of UTF-8 bytes; malformed escapes stay as they are. */
+/** Decodes gRPC's percent-encoded UTF-8. Malformed escapes are left unchanged. */
 function percentDecode(text: string): string {
   if (!text.includes("%")) return text;
   const bytes: number[] = [];

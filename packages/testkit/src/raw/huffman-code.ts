@@ -1,7 +1,7 @@
 /**
- * The static Huffman code of RFC 7541, appendix B, decoding only. The code is canonical: within a
- * length the codes ascend with the symbol, so the 257 lengths say everything. Padding must be the
- * most significant bits of the end-of-string code (all ones) and shorter than a byte.
+ * Decoder for the static Huffman code of RFC 7541, appendix B. The code is canonical (codes of
+ * equal length ascend with the symbol), so the 257 code lengths fully define it. Padding must be
+ * the most significant bits of the end-of-string code (all ones) and shorter than a byte.
  */
 
 const LENGTHS: readonly number[] = [
@@ -19,7 +19,9 @@ const LENGTHS: readonly number[] = [
 
 const END_OF_STRING = 256;
 
-/** Symbols in the order of their codes, and for each length its first code and first place. */
+/**
+ * Symbols in code order and, for each code length, its first code and its first index in `symbols`.
+ */
 const symbols: number[] = [];
 const firstCode: number[] = [];
 const firstPlace: number[] = [];
@@ -41,7 +43,10 @@ function buildTables(): void {
   if (code !== 2 ** 30) throw new Error("the Huffman code is not complete");
 }
 
-/** The text of Huffman-coded bytes `start..end`, one char a byte. Slow and exact; for tests. */
+/**
+ * Decodes the Huffman-coded `bytes[start..end]` to a string with one character per byte. Slow but
+ * exact; for tests only.
+ */
 export function decodeHuffman(bytes: Uint8Array, start: number, end: number): string {
   let text = "";
   let code = 0;

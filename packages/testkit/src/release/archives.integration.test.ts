@@ -1,7 +1,7 @@
 /**
- * The archive and the image of a release, made for this machine's processor and used as their users
- * do: by somebody who is not root, with the checkout and its packages gone. No container engine is
- * needed: the image's layer is unpacked and entered.
+ * Builds the release archive and image for the host's architecture and runs them as a user would:
+ * without root, and without the checkout or its packages. No container engine is needed, because
+ * the image layer is unpacked and entered with chroot.
  */
 
 import assert from "node:assert/strict";
@@ -15,7 +15,10 @@ import { TemporaryDirectory } from "../process/temporary-directory.ts";
 
 const NOBODY = "65534";
 
-/** Needs the commands on the PATH and an isolated network. Writes its logs to $OUT, by default here. */
+/**
+ * A smoke-test script. Needs the commands on PATH and an isolated network. Writes its logs to $OUT,
+ * or to the working directory by default.
+ */
 const SESSION = `
 export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
 out=\${OUT:-.}
@@ -59,7 +62,7 @@ function unpack(file: string, name: string): string {
   return folder;
 }
 
-/** Runs a script in namespaces of its own, where mounts harm nobody and ports are free. */
+/** Runs a script in new namespaces, so that its mounts and ports are isolated from the host. */
 function runApart(script: string, ...args: readonly string[]): string {
   const apart = ["--net", "--mount", "--pid", "--fork", "--mount-proc", "sh", "-ec"];
   return execFileSync("unshare", [...apart, `ip link set lo up\n${script}`, "sh", ...args], {
@@ -68,7 +71,7 @@ function runApart(script: string, ...args: readonly string[]): string {
   });
 }
 
-test("the archive runs after tar xf, as another user, with the checkout gone", { skip }, () => {
+test("the archive runs after tar xf, as another user and without the checkout", { skip }, () => {
   const folder = unpack(archive, "unpacked");
   const script = `
 mount -t tmpfs none "$1"
@@ -78,7 +81,7 @@ exec setpriv --reuid ${NOBODY} --regid ${NOBODY} --clear-groups sh -c "$3"`;
   assert.match(runApart(script, repositoryRoot, folder, SESSION), PRINTED);
 });
 
-test("each command of the archive works after it is moved alone", { skip }, () => {
+test("each command in the archive works when moved to a separate directory", { skip }, () => {
   const folder = unpack(archive, "moved");
   const script = `
 mount -t tmpfs none "$1" && mount -t tmpfs -o noexec none /var/tmp && cd "$2"
@@ -98,12 +101,14 @@ lib/node examples/first-steps/main.mjs prefix`;
   assert.match(runApart(script, repositoryRoot, unpack(archive, "examples")), /from-etcdctl/);
 });
 
-test("the image has the commands, a shell and a place for data of any user", { skip }, () => {
+test("the image has the commands, a shell and a data directory that any user can write", {
+  skip,
+}, () => {
   const layout = unpack(image, "layout");
   const read = (path: string) => JSON.parse(readFileSync(join(layout, path), "utf8"));
   const blob = (digest: string) => join("blobs", digest.replace(":", "/"));
   const [entry] = read("index.json").manifests;
-  // As compose.yaml and the chart call it.
+  // The image name that compose.yaml and the chart use.
   assert.match(entry.annotations["io.containerd.image.name"], /^docker\.io\/library\/kvorum:\d/);
   const manifest = read(blob(entry.digest));
   const { config } = read(blob(manifest.config.digest));
@@ -116,5 +121,8 @@ exec chroot --userspec ${NOBODY}:${NOBODY} "$1" /usr/bin/env "$2" OUT=/var/lib/e
   const printed = runApart(script, rootfs, config.Env[0], config.WorkingDir, SESSION);
   assert.match(printed, PRINTED);
   assert.ok(existsSync(join(rootfs, config.WorkingDir, "bin/busybox")), "bin/sh must resolve");
-  assert.ok(existsSync(join(rootfs, "var/lib/etcd/default.etcd/member")), "the data moved");
+  assert.ok(
+    existsSync(join(rootfs, "var/lib/etcd/default.etcd/member")),
+    "the data is not in the expected directory",
+  );
 });

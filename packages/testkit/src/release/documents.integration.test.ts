@@ -1,6 +1,6 @@
 /**
- * The commands of the manuals, run as they stand: every `sh` block of a page, in its order, in one
- * shell, on a network of its own where the pages' addresses exist.
+ * Runs the commands in the documentation verbatim. All `sh` blocks of a page run in order in one
+ * shell, in a network namespace that has the addresses used on the page.
  */
 
 import assert from "node:assert/strict";
@@ -16,7 +16,7 @@ const isRoot = process.getuid?.() === 0 ? false : "needs root: a network of its 
 const commands = join(repositoryRoot, "bin");
 const skip = isRoot || skipWithout("unshare", "ip", "bash", "curl");
 
-/** An operator who is told to wait a moment tries again. */
+/** Wraps etcdctl to retry transient errors, as an operator would. */
 const PATIENCE = `
 etcdctl() {
   until command etcdctl "$@" 2> errors; do
@@ -28,10 +28,13 @@ etcdctl() {
 }
 `;
 
-/** A busy machine starts members slowly. */
+/** Long timeouts, because members start slowly on a busy host. */
 const WAITING = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 
-/** What a page's shell blocks print. Everything that they start ends with them. */
+/**
+ * Runs the shell blocks of a page and returns their output. Any processes that they start are
+ * killed afterwards.
+ */
 function runPage(options: { readonly page: string; readonly before: string }): string {
   const text = readFileSync(join(repositoryRoot, options.page), "utf8");
   const blocks = [...text.matchAll(/^```sh\n(.*?)^```$/gms)].map((match) => match[1]);
@@ -99,7 +102,9 @@ test("the security manual's TLS walkthrough works", {
   assert.match(printed, /app\/mode\non\ndenied outside app\/\n$/);
 });
 
-test("the README's commands work, its cluster beside a running member", { skip }, () => {
+test("the README's commands work, including its cluster alongside a running member", {
+  skip,
+}, () => {
   const before = `ip link set lo up\nln -s ${commands} bin\netcd 2> etcd.log &`;
   const printed = runPage({ page: "README.md", before });
   assert.match(printed, /^OK\ngreeting\nhello\n/);

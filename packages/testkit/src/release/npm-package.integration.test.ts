@@ -1,7 +1,7 @@
 /**
- * The npm package as people install it: into empty directories outside the checkout, once from the
- * release's tarball and once from a git URL, with nothing but the registry's packages. Its commands
- * then found a cluster, and its libraries are compiled and run from ESM and from CommonJS.
+ * Installs the npm package as users do: into empty directories outside the checkout, from the
+ * release tarball and from a git URL, using only packages from the registry. Then starts a cluster
+ * with its commands, and compiles and runs its libraries from ESM and CommonJS.
  */
 
 import assert from "node:assert/strict";
@@ -24,8 +24,8 @@ import { repositoryRoot } from "../process/shared-files.ts";
 import { TemporaryDirectory } from "../process/temporary-directory.ts";
 
 /**
- * Judges of the package's shape, and runners of its users' tests; versions are pinned so that a new
- * opinion cannot fail a build.
+ * Package linters, test runners and package managers. Versions are pinned so that a new lint rule
+ * cannot break the build.
  */
 const TOOLS = [
   "publint@0.3.25",
@@ -36,10 +36,10 @@ const TOOLS = [
   "yarn@1.22.22",
 ];
 
-/** A busy machine starts members slowly. */
+/** Long timeouts, because members start slowly on a busy host. */
 const WAITING = { ETCDCTL_DIAL_TIMEOUT: "60s", ETCDCTL_COMMAND_TIMEOUT: "60s" };
 
-/** Uses all entry points. */
+/** A sample application that uses all entry points. */
 const PROGRAM = join(repositoryRoot, "packages/testkit/testdata/using-kvorum.mts");
 
 let directory: TemporaryDirectory;
@@ -48,7 +48,10 @@ before(() => {
 });
 after(() => directory.remove());
 
-/** Runs a program as a user would, without what an npm that runs the tests has set. */
+/**
+ * Runs a command as a user would, without the environment variables set by the npm that runs the
+ * tests.
+ */
 function run(
   program: string,
   args: readonly string[],
@@ -72,8 +75,8 @@ function emptyProject(name: string): string {
 }
 
 /**
- * With the machine's own certificate authorities, which a registry may need. Whatever else is run
- * does without: they more than double the time that Node takes to start (scripts/setup.mjs).
+ * Runs `npm install` with the host's extra CA certificates, which the registry may need. Other
+ * commands run without them, because they more than double Node's startup time (scripts/setup.mjs).
  */
 function npmInstall(folder: string, ...args: readonly string[]): void {
   const authorities = process.env["KVORUM_REGISTRY_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"];
@@ -82,14 +85,14 @@ function npmInstall(folder: string, ...args: readonly string[]): void {
   run("npm", ["install", ...options, ...args], folder, environment);
 }
 
-/** Somebody's own place for `npm install -g`. */
+/** Runs `npm install -g` with a private prefix and returns the prefix. */
 function npmInstallGlobally(name: string, wanted: string): string {
   const prefix = join(directory.path, name);
   npmInstall(directory.path, "-g", "--prefix", prefix, wanted);
   return prefix;
 }
 
-/** What several tests use is made by the first of them. */
+/** Memoizes `make`, so that a shared fixture is built by the first test that uses it. */
 function once(make: () => string): () => string {
   let made = "";
   return () => {
@@ -104,17 +107,17 @@ const tarball = once(() => {
   return run(process.execPath, [release, "npm", "--out", directory.path], "/").trim();
 });
 
-/** A project with the package and nothing else. */
+/** A project with only the package installed. */
 const plainProject = once(() => {
   const project = emptyProject("from-tarball");
   npmInstall(project, tarball());
   return project;
 });
 
-/** The like with the tools, which bring hundreds of packages. */
+/** A project with the package and TOOLS, which pull in hundreds of packages. */
 const projectWithTools = once(() => {
   const project = emptyProject("with-tools");
-  // To copy what is installed takes a tenth of the time of another installation.
+  // Copying the existing installation is ten times faster than installing again.
   for (const name of ["package.json", "package-lock.json", "node_modules"]) {
     const options = { recursive: true, verbatimSymlinks: true };
     cpSync(join(plainProject(), name), join(project, name), options);
@@ -127,13 +130,13 @@ function commandOf(project: string, name: string): string {
   return join(project, "node_modules/.bin", name);
 }
 
-test("judges of packages find nothing wrong with the tarball", () => {
+test("publint and attw find no problems in the tarball", () => {
   const project = projectWithTools();
   run(commandOf(project, "publint"), ["run", tarball(), "--strict"], project);
   run(commandOf(project, "attw"), [tarball()], project);
 });
 
-test("the tarball installs, runs a cluster and brings typed libraries", async () => {
+test("the tarball installs, runs a cluster and provides typed libraries", async () => {
   const project = plainProject();
 
   const etcd = { label: "installed", argv: [commandOf(project, "etcd")], isKvorum: true } as const;
@@ -166,7 +169,7 @@ test("the tarball installs, runs a cluster and brings typed libraries", async ()
   }
 });
 
-test("npm install -g brings the commands and their manual pages", () => {
+test("npm install -g installs the commands and their man pages", () => {
   const prefix = npmInstallGlobally("global", tarball());
   for (const name of ["etcd", "etcdctl", "etcdutl"]) {
     assert.match(run(join(prefix, "bin", name), ["version"], "/"), /[vV]ersion: /);
@@ -295,7 +298,7 @@ for (const manager of ["pnpm", "yarn"]) {
   });
 }
 
-test("without koffi a member serves, and a flag that needs it names the cause", async () => {
+test("without koffi a member still serves, and a flag that needs koffi reports why it fails", async () => {
   const project = emptyProject("without-koffi");
   const modules = join(project, "node_modules");
   cpSync(join(plainProject(), "node_modules"), modules, {
@@ -328,7 +331,7 @@ test("without koffi a member serves, and a flag that needs it names the cause", 
 const noRepository = existsSync(join(repositoryRoot, ".git")) ? false : "this is no git checkout";
 
 test("a git URL installs the same package", { skip: skipWithout("git") || noRepository }, () => {
-  // npm clones it three times, and the history is of no use to it.
+  // npm clones the repository three times and does not need the history.
   const repository = join(directory.path, "kvorum.git");
   const shallow = ["--quiet", "--bare", "--depth=1"];
   run("git", ["clone", ...shallow, `file://${repositoryRoot}`, repository], "/");
@@ -341,11 +344,11 @@ test("a git URL installs the same package", { skip: skipWithout("git") || noRepo
   assert.equal(run(process.execPath, ["-e", loaded], project), "Etcd\n");
   const ofPackages = readdirSync(join(installed, "packages"), { recursive: true }).map(String);
   const others = ofPackages.filter((path) => !/^[^/]+(?:\/README\.md)?$/.test(path));
-  assert.deepEqual(others, [], "sources came along");
+  assert.deepEqual(others, [], "the package contains source files");
 });
 
-test("npm install -g of a git URL says what to run instead", () => {
-  // As npm calls it in its clone of the repository.
+test("npm install -g of a git URL prints the command to run instead", () => {
+  // Run the script the way npm does in its clone of the repository.
   const { status, stderr } = spawnSync("node", [join(repositoryRoot, "scripts/prepare.mjs")], {
     env: {
       ...process.env,

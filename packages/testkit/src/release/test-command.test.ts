@@ -15,7 +15,7 @@ test("npm test fails if an argument selects no test", () => {
   }
 });
 
-test("npm test selects the built form of a file, a directory or a package", async () => {
+test("npm test selects the compiled tests for a file, a directory or a package", async () => {
   const { selectTests } = await import(pathToFileURL(script("test-selection.mjs")).href);
   const built = fileURLToPath(import.meta.url);
   const source = "packages/testkit/src/release/test-command.test.ts";

@@ -1,5 +1,6 @@
 /**
- * Writes the data directories of the present release for the test that later ones must pass:
+ * Writes the current release's data directories as fixtures, which later releases must be able to
+ * open:
  *
  *     node packages/testkit/dist/stored-releases/main.js NAME
  */

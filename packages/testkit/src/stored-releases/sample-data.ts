@@ -1,10 +1,10 @@
-/** Fills a member with one of everything that clients can store. */
+/** Populates a member with every kind of data that clients can store. */
 
 import { auth, type Client, kv, lease } from "@kvorum/client";
 import { authpb, etcdserverpb } from "@kvorum/proto";
 
 const text = (value: string): Uint8Array => new TextEncoder().encode(value);
-/** Long enough that the leases live when a later release opens the data. */
+/** Long enough that the leases have not expired when a later release opens the data. */
 const TTL_SECONDS = 9_000_000_000;
 
 export async function putSampleData(client: Client): Promise<void> {
@@ -26,7 +26,7 @@ export async function putSampleData(client: Client): Promise<void> {
       { requestPut: { key: text("txn/2"), value: text("2") } },
     ],
   });
-  // More revisions than one page of the index checkpoint takes.
+  // Write more revisions than fit in one page of the index checkpoint.
   const often = { key: text("often"), value: text("v") };
   for (let i = 0; i < 3000; i++) await client.unary(kv.put, often);
   await client.unary(kv.compact, { revision: 150 });
@@ -37,7 +37,7 @@ export async function putSampleData(client: Client): Promise<void> {
 
 export const ROOT = { kind: "password", name: "root", password: "pw" } as const;
 
-/** Users, a role with a prefix, and auth on. */
+/** Creates users and a role with a prefix permission, then enables auth. */
 export async function enableAuth(client: Client): Promise<void> {
   await client.unary(auth.userAdd, { name: "root", password: ROOT.password });
   await client.unary(auth.userGrantRole, { user: "root", role: "root" });

@@ -1,7 +1,7 @@
 /**
- * All that a member holds for its clients, as lines of JSON: keys with their revisions, leases,
- * users, roles, members, alarms, and the hash that members compare. What a release has stored is
- * compared with what the next one serves of it.
+ * Dumps a member's client-visible state as JSON lines: keys with their revisions, leases, users,
+ * roles, members, alarms and the consistency hash. Used to compare what one release stored with
+ * what a later release serves.
  */
 
 import { auth, type Client, cluster, kv, lease, maintenance } from "@kvorum/client";

@@ -1,7 +1,7 @@
 /**
- * Data directories of releases, in fixtures/releases: a folder for each release, with the archive of
- * a member that was stopped, one of a member that was killed with auth on, a saved snapshot, and what
- * each of them held.
+ * Helpers for the data directories of past releases in fixtures/releases. Each release has a
+ * directory with an archive of a cleanly stopped member, an archive of a member that was killed
+ * with auth enabled, a saved snapshot, and their expected contents.
  */
 
 import { spawnSync } from "node:child_process";
@@ -14,7 +14,7 @@ import { repositoryRoot } from "../process/shared-files.ts";
 
 export const RELEASES_FOLDER: string = join(repositoryRoot, "packages/testkit/fixtures/releases");
 
-/** The name that the stored members have. */
+/** The member name used in the fixtures. */
 export const MEMBER_NAME = "rel";
 
 export function storedReleases(): readonly string[] {
@@ -23,7 +23,7 @@ export function storedReleases(): readonly string[] {
     .map(({ name }) => name);
 }
 
-/** A stopped member; what its data directory holds is the caller's. */
+/** Creates a member without starting it, so that the caller can populate its data directory. */
 export function prepareMember(command: ServerCommand): Promise<MemberProcess> {
   return MemberProcess.prepare({
     command,
@@ -41,7 +41,10 @@ export function clientOf(member: MemberProcess, credentials: Credentials | null 
   });
 }
 
-/** Runs a program to its end. @throws with what it printed. */
+/**
+ * Runs a command to completion.
+ * @throws Error with the command's output if it fails.
+ */
 export function runProgram(program: string, args: readonly string[]): void {
   const { status, stdout, stderr, error } = spawnSync(program, args, { encoding: "utf8" });
   if (status !== 0) {
@@ -49,7 +52,7 @@ export function runProgram(program: string, args: readonly string[]): void {
   }
 }
 
-/** Puts what an archive holds in the place of the member's empty data directory. */
+/** Replaces the member's empty data directory with the contents of `archive`. */
 export function unpackData(archive: string, member: MemberProcess): void {
   const parent = dirname(member.dataDirectory);
   rmSync(member.dataDirectory, { recursive: true });

@@ -1,4 +1,4 @@
-/** What every release has stored opens whole under this one. */
+/** Checks that this release opens the data of every stored release without loss. */
 
 import assert from "node:assert/strict";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -21,7 +21,7 @@ import {
 
 const linesOf = (path: string): string[] => readFileSync(path, "utf8").trimEnd().split("\n");
 
-test("there are releases to open", () => {
+test("at least one release fixture exists", () => {
   assert.ok(storedReleases().length > 0, RELEASES_FOLDER);
 });
 
@@ -31,7 +31,7 @@ for (const release of storedReleases()) {
     ["clean", null],
     ["crashed", ROOT],
   ] as const) {
-    test(`a ${kind} data directory of ${release} opens whole`, async () => {
+    test(`a ${kind} data directory of ${release} opens with all its data`, async () => {
       const member = await prepareMember(kvorumServer()!);
       try {
         unpackData(join(folder, `${kind}.tar.gz`), member);
@@ -44,7 +44,7 @@ for (const release of storedReleases()) {
     });
   }
 
-  test(`a snapshot that ${release} saved is restored whole`, async () => {
+  test(`a snapshot saved by ${release} restores with all its data`, async () => {
     const member = await prepareMember(kvorumServer()!);
     try {
       const snapshot = join(member.dataDirectory, "..", "snapshot.db");
@@ -60,7 +60,7 @@ for (const release of storedReleases()) {
       ]);
       await member.start();
       using client = clientOf(member, ROOT);
-      // The cluster is a new one: its member is not the old.
+      // A restore creates a new cluster, so the member entry differs.
       const isMember = (line: string): boolean => line.startsWith('{"member"');
       assert.deepEqual(
         (await storedContent(client)).filter((line) => !isMember(line)),

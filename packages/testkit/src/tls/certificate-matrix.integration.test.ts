@@ -1,4 +1,7 @@
-/** Checks the recorded verdicts against the Go programs on PATH, and runs Kvorum's etcdctl. */
+/**
+ * Checks the recorded accept/reject results of the certificate matrix against the Go binaries on
+ * PATH and against Kvorum's etcdctl.
+ */
 
 import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
@@ -20,7 +23,7 @@ import { repositoryRoot } from "../process/shared-files.ts";
 
 const cases = buildMatrix();
 
-/** The recorded verdicts for this version of a Go program. */
+/** Returns the recorded results for this version of a Go binary. */
 function goVerdicts(
   argv: readonly [string, string],
   role: RemoteRole,
@@ -79,7 +82,7 @@ async function startGo(
   return await Promise.race([ready, exited]);
 }
 
-test("Go's listeners give the recorded verdicts", { skip: skipWithout("etcd") }, async (t) => {
+test("Go's listeners match the recorded results", { skip: skipWithout("etcd") }, async (t) => {
   const chains = cases.filter((one) => !one.isLayout).map((one) => one.files);
   const shared = await startGo(t, {
     ca: chains.map(({ ca }) => String(ca)).join(""),
@@ -95,7 +98,7 @@ test("Go's listeners give the recorded verdicts", { skip: skipWithout("etcd") },
   }
 });
 
-test("Go's etcdctl gives the recorded verdicts", { skip: skipWithout("etcdctl") }, (t) =>
+test("Go's etcdctl matches the recorded results", { skip: skipWithout("etcdctl") }, (t) =>
   assertVerdicts(cases, goVerdicts(["etcdctl", "version"], "server"), (one) =>
     etcdctlAccepts(t, findProgram("etcdctl")!, one),
   ),

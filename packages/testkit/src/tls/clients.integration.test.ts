@@ -1,4 +1,4 @@
-/** Clients that are not ours, and our own etcdctl, against the client ports under TLS. */
+/** Runs third-party clients and Kvorum's etcdctl against TLS client ports. */
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -26,9 +26,9 @@ const cleanups: (() => unknown)[] = [];
 let authority: OpensslCa;
 let server1: CertificateFiles;
 let client: CertificateFiles;
-/** Wants client certificates. */
+/** A member that requires client certificates. */
 let strict: TlsMember;
-/** Wants none. */
+/** A member that does not require client certificates. */
 let open: TlsMember;
 
 before(async () => {
@@ -58,7 +58,7 @@ after(async () => {
   for (const cleanup of cleanups) await cleanup();
 });
 
-/** Both etcdctls, by name. */
+/** Go's and Kvorum's etcdctl, as pairs of name and command. */
 const etcdctls: readonly (readonly [string, readonly [string, ...string[]]])[] = [
   ["Go's etcdctl", [findProgram("etcdctl") ?? "etcdctl"]],
   ["our etcdctl", [process.execPath, ownEtcdctl]],
@@ -86,7 +86,7 @@ for (const [name, program] of etcdctls) {
     assert.equal(health.code, 0, health.stderr);
   });
 
-  test(`${name} is refused without a client certificate`, { skip }, async () => {
+  test(`${name} is rejected without a client certificate`, { skip }, async () => {
     const { code, stdout } = await ctl(strict, "--command-timeout=1s", "put", "tls/a", "x");
     assert.notEqual(code, 0);
     assert.equal(stdout, "");
@@ -100,7 +100,7 @@ for (const [name, program] of etcdctls) {
     assert.equal((await runProgram([...program, ...lax, "get", "none"])).code, 0);
   });
 
-  test(`${name} trusts the authorities of the system`, { skip }, async () => {
+  test(`${name} trusts the system's CA certificates`, { skip }, async () => {
     const command = [...program, "--endpoints", open.secureUrl, "get", "none"] as const;
     const { code, stderr } = await runProgram(command, "", { SSL_CERT_FILE: authority.cert });
     assert.equal(code, 0, stderr);
@@ -122,7 +122,7 @@ test("curl reaches health and the gateway over HTTP/1.1 and HTTP/2", { skip }, a
     const put = '{"key":"Y3VybA==","value":"MQ=="}';
     const response = await curl(open, "/v3/kv/put", version, "-d", put);
     assert.match(response.stdout, /"revision":"\d+"/);
-    // etcd's long request lines are refused on plain ports only.
+    // etcd rejects long request lines only on plaintext ports.
     const long = await curl(open, `/health?${"x".repeat(6000)}`, version);
     assert.match(long.stdout, /^\{"health":"true"/, version);
     assert.notEqual((await curl(strict, "/health", version)).code, 0);
@@ -161,14 +161,17 @@ test("grpc-js works over TLS, and only with a certificate", { skip }, async () =
   await assert.rejects(range(grpc.credentials.createSsl(ca)), { code: grpc.status.UNAVAILABLE });
 });
 
-test("bad bytes inside of TLS, and connections cut anywhere, do no harm", { skip }, async () => {
+test("the member survives garbage inside TLS and connections dropped at any point", {
+  skip,
+}, async () => {
   const seed = 11;
   const random = new SeededRandom(seed);
   const preface = Buffer.from("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
   const attempts: Promise<void>[] = [];
   for (let i = 0; i < 200; i++) {
     const noise = Buffer.from(Array.from({ length: random.below(400) }, () => random.below(256)));
-    // Half of them as a HEADERS frame with END_HEADERS, so that HPACK meets the noise.
+    // Wrap half of the payloads in a HEADERS frame with END_HEADERS, so that they reach the HPACK
+    // decoder.
     const head = Buffer.from([0, noise.length >> 8, noise.length & 255, 1, 4, 0, 0, 0, 1]);
     const settings = Buffer.from([0, 0, 0, 4, 0, 0, 0, 0, 0]);
     const payload =
@@ -203,7 +206,7 @@ test("bad bytes inside of TLS, and connections cut anywhere, do no harm", { skip
   assert.match(health.stdout, /^\{"health":"true"/, `seed ${seed}`);
 });
 
-test("h2load gets every answer over TLS", { skip: skip || skipWithout("h2load") }, async () => {
+test("all h2load requests succeed over TLS", { skip: skip || skipWithout("h2load") }, async () => {
   const directory = TemporaryDirectory.create({ name: "h2load", parent: null });
   try {
     const message = etcdserverpb.encodeRangeRequest({ key: utf8ToBytes("none") });
@@ -225,7 +228,7 @@ test("h2load gets every answer over TLS", { skip: skip || skipWithout("h2load") 
   }
 });
 
-test("with auth on, a client is the user of its certificate's common name", { skip }, async () => {
+test("with auth enabled, the certificate's common name is the user name", { skip }, async () => {
   const root = authority.issue({
     name: "root",
     commonName: "root",
@@ -269,7 +272,7 @@ test("with auth on, a client is the user of its certificate's common name", { sk
   }
 });
 
-test("with v2 auth on, a client of the v2 API is its certificate's user too", {
+test("with v2 auth enabled, the v2 API also takes the user from the certificate", {
   skip,
 }, async () => {
   const [root, guest] = ["root", "guest"].map((commonName) =>
@@ -302,7 +305,7 @@ test("with v2 auth on, a client of the v2 API is its certificate's user too", {
         /"errorCode":110.* 401$/s,
       );
       assert.match(await as(guest, "keys/tls", version), /"errorCode":110.* 401$/s);
-      // Name and password count before the certificate.
+      // User name and password take precedence over the certificate.
       assert.match(await as(guest, "keys/tls", version, "-u", "reader:word"), / 200$/);
       assert.match(await as(root, "keys/tls", version, "-u", "reader:wrong"), / 401$/);
     }

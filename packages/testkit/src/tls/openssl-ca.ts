@@ -1,6 +1,6 @@
 /**
- * Certificates for tests with real programs, made by the machine's openssl: another hand than the
- * one that makes and reads them in the server.
+ * Creates certificates for tests with real binaries. It uses the system's openssl, which is
+ * independent of the server's own certificate code.
  */
 
 import { execFileSync } from "node:child_process";
@@ -14,20 +14,20 @@ export interface CertificateFiles {
 }
 
 export interface CertificateRequest {
-  /** Of the files; unique in the directory. */
+  /** Base name of the files. Must be unique in the directory. */
   readonly name: string;
   readonly commonName: string;
-  /** As in openssl's configuration, such as `IP:127.0.0.1,DNS:a.example`. */
+  /** Subject alternative names in openssl syntax, such as `IP:127.0.0.1,DNS:a.example`. */
   readonly alternativeNames: string;
 }
 
 export class OpensslCa {
-  /** The authority's own certificate. */
+  /** Path of the CA certificate. */
   readonly cert: string;
   readonly #key: string;
   readonly #directory: string;
 
-  /** @param directory - where all files go; the caller's */
+  /** @param directory - receives all files. The caller is responsible for removing it. */
   constructor(directory: string) {
     this.#directory = directory;
     this.cert = join(directory, "authority.pem");
@@ -38,7 +38,7 @@ export class OpensslCa {
     ]);
   }
 
-  /** For servers and for clients. */
+  /** Issues a certificate that is valid for both server and client authentication. */
   issue({ name, commonName, alternativeNames }: CertificateRequest): CertificateFiles {
     const files = {
       cert: join(this.#directory, `${name}.pem`),
@@ -69,7 +69,7 @@ export function serialOf(path: string): string {
     .replace(/^serial=/, "");
 }
 
-/** Puts the content of one pair in the place of another. */
+/** Overwrites the certificate and key files of `target` with those of `source`. */
 export function replacePair(target: CertificateFiles, source: CertificateFiles): void {
   for (const kind of ["key", "cert"] as const) {
     writeFileSync(target[kind], readFileSync(source[kind]));

@@ -1,4 +1,4 @@
-/** Members under TLS among themselves: Kvorum alone, and with Go's etcd in both directions. */
+/** Tests peer TLS between Kvorum members, and in both directions with Go etcd. */
 
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
@@ -27,9 +27,9 @@ const skipKvorum = missing || skipWithoutPrograms(kvorums);
 let directory: TemporaryDirectory;
 let authority: OpensslCa;
 let memberPair: CertificateFiles;
-/** Of the same authority, for an address that nobody here has. */
+/** Issued by the same CA for an address that no member has. */
 let awayPair: CertificateFiles;
-/** Of the same authority, with another common name. */
+/** Issued by the same CA with a different common name. */
 let otherPair: CertificateFiles;
 
 before(() => {
@@ -57,7 +57,7 @@ function mutual({ cert, key }: CertificateFiles): string[] {
   ];
 }
 
-/** Client certificates for https client URLs are made by the members themselves. */
+/** Members generate their own certificates for https client URLs. */
 const clientTls = ["--auto-tls"];
 
 async function start(
@@ -74,7 +74,10 @@ async function put(member: ClusterMember, key: string): Promise<void> {
   await client.invoke("KV/Put", { key: utf8ToBytes(key), value: utf8ToBytes(member.name) });
 }
 
-/** Each member writes, each has been leader once, and all hold the same in the end. */
+/**
+ * Writes through every member, makes each one the leader in turn, and checks that their hashes
+ * match.
+ */
 async function exercise(members: readonly TlsMember[]): Promise<void> {
   for (const next of members) {
     for (const { member } of members) await put(member, `tls/${next.member.name}/${member.name}`);
@@ -100,19 +103,19 @@ async function exercise(members: readonly TlsMember[]): Promise<void> {
   assert.equal(new Set(hashes).size, 1, `hashes ${hashes.join(" ")} at revision ${revision}`);
 }
 
-test("one Kvorum and two Go members with mutual TLS are one cluster", {
+test("one Kvorum and two Go members form a cluster with mutual TLS", {
   skip: skipMixed,
 }, async (t) => {
   await exercise(await start(t, mixed, () => mutual(memberPair)));
 });
 
-test("one Kvorum and two Go members with auto-TLS are one cluster", {
+test("one Kvorum and two Go members form a cluster with auto-TLS", {
   skip: skipMixed,
 }, async (t) => {
   await exercise(await start(t, mixed, () => ["--peer-auto-tls"]));
 });
 
-test("three Kvorum members with auto-TLS are one cluster, after a restart too", {
+test("three Kvorum members form a cluster with auto-TLS, and again after a restart", {
   skip: skipKvorum,
 }, async (t) => {
   const members = await start(t, kvorums, () => ["--peer-auto-tls"]);
@@ -126,7 +129,7 @@ test("three Kvorum members with auto-TLS are one cluster, after a restart too", 
   assert.equal(readFileSync(`${member.dataDirectory}/fixtures/peer/cert.pem`, "utf8"), pair);
 });
 
-test("three Kvorum members with mutual TLS and an allowed name are one cluster", {
+test("three Kvorum members form a cluster with mutual TLS and an allowed CN", {
   skip: skipKvorum,
 }, async (t) => {
   const flags = [...mutual(memberPair), "--peer-cert-allowed-cn=member"];
@@ -143,7 +146,7 @@ for (const [index, kind] of [
   [0, "Kvorum"],
   [1, "a Go member"],
 ] as const) {
-  test(`${kind} whose certificate names another address stays outside`, {
+  test(`${kind} with a certificate for another address is rejected by its peers`, {
     skip: skipMixed,
   }, async (t) => {
     const members = await launchTlsCluster(t, {
@@ -161,7 +164,7 @@ for (const [index, kind] of [
   });
 }
 
-/** Asks a peer port for the members with a certificate, or without. */
+/** Requests /members from the peer port, with the given client certificate or none. */
 function ask(member: ClusterMember, pair: CertificateFiles | null): Promise<string> {
   return new Promise((resolve) => {
     const socket = connect({

@@ -1,4 +1,4 @@
-/** Programs that are run to their end, such as etcdctl and curl. */
+/** Runs commands such as etcdctl and curl to completion. */
 
 import { execFile } from "node:child_process";
 
@@ -8,7 +8,10 @@ export interface Output {
   readonly stderr: string;
 }
 
-/** Never rejects for an exit code; a program that does not end in 20 s has code -1. */
+/**
+ * Runs a command and resolves even if it exits with an error. The code is -1 if it does not exit
+ * within 20 s.
+ */
 export function runProgram(
   argv: readonly [string, ...string[]],
   input = "",

@@ -1,6 +1,6 @@
 /**
- * Members that speak TLS to each other, and to clients on a port beside the plain one, which
- * stays for the harness's own questions.
+ * A cluster whose members use TLS between peers and on an additional client port. The plaintext
+ * client port stays open for the harness's own requests.
  */
 
 import type { TestContext } from "node:test";
@@ -16,7 +16,7 @@ export interface TlsMember {
 }
 
 export interface TlsClusterOptions {
-  /** One for each member: m1, m2, ... */
+  /** One command per member: m1, m2, ... */
   readonly programs: readonly ServerCommand[];
   /** TLS flags of the member with this index. */
   readonly flags: (index: number) => readonly string[];
@@ -24,7 +24,9 @@ export interface TlsClusterOptions {
 
 const HOST = "127.0.0.1";
 
-/** Members that were told to found a cluster over https URLs, and launched; they may not serve. */
+/**
+ * Launches the members of a new cluster with https peer URLs, without waiting for them to serve.
+ */
 export async function launchTlsCluster(
   t: Pick<TestContext, "after">,
   { programs, flags }: TlsClusterOptions,
@@ -61,7 +63,7 @@ export async function launchTlsCluster(
   return members;
 }
 
-/** The same, and every member serves. */
+/** Like launchTlsCluster, but waits until every member is serving. */
 export async function startTlsCluster(
   t: Pick<TestContext, "after">,
   options: TlsClusterOptions,

@@ -1,6 +1,6 @@
 /**
- * `etcdctl backup` of a member, running or stopped, starts a cluster of its own, of ours and of Go
- * members, with what was acknowledged before.
+ * Checks that an `etcdctl backup` of a running or stopped member can start a new cluster, on Kvorum
+ * or Go etcd, with all previously acknowledged writes.
  */
 
 import assert from "node:assert/strict";
@@ -18,7 +18,10 @@ const run = promisify(execFile);
 const etcdctl = join(repositoryRoot, "bin/etcdctl");
 const key = { path: "/v2/keys/a/b" };
 
-/** What a cluster started from a backup answers: the v2 key, and the v3 key as etcdctl prints it. */
+/**
+ * Starts a cluster from a backup of `old`, and returns its v2 key and its v3 key as printed by
+ * etcdctl.
+ */
 async function startedFrom(
   old: MemberProcess,
   command: ServerCommand,
@@ -40,7 +43,7 @@ async function startedFrom(
   }
 }
 
-test("a backup starts a cluster of its own with all keys", { timeout: 180_000 }, async () => {
+test("a backup starts a new cluster with all keys", { timeout: 180_000 }, async () => {
   const old = await MemberProcess.start({ command: kvorumServer()! });
   const reference = referenceServer();
   try {

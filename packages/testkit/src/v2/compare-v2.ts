@@ -1,7 +1,6 @@
 /**
- * The same requests of the v2 API to two servers, and everything that they say compared: status,
- * headers, bodies, indexes. Both are single members that have seen nothing else, so their indexes
- * are the same too.
+ * Sends the same v2 API requests to two servers and compares the responses: status, headers, bodies
+ * and indexes. Both servers are fresh single members, so their indexes match too.
  */
 
 import assert from "node:assert/strict";
@@ -16,7 +15,10 @@ export interface CompareV2Options {
   readonly servers: readonly [ServerCommand, ServerCommand];
   readonly seed: number;
   readonly requestsCount: number;
-  /** Differences are told here, and the run goes on; by default the first ends it. */
+  /**
+   * If set, receives each difference and the run continues. By default the first difference fails
+   * the run.
+   */
   readonly onDifference?: (text: string) => void;
 }
 
@@ -26,10 +28,10 @@ export interface V2Reply {
   readonly body: string;
 }
 
-/** Headers whose values must be the same; of others it counts that they are there. */
+/** Headers whose values must match. For `presentHeaders`, only presence is compared. */
 const sameHeaders = ["content-type", "x-etcd-index", "allow"];
 const presentHeaders = ["x-etcd-cluster-id", "x-raft-index", "x-raft-term"];
-/** Rare, as they take seconds: a key that expires, and a watch that waits. */
+/** Slow steps (an expiring key, a waiting watch) take seconds, so they are chosen rarely. */
 const SLOW_STEP_SHARE = 150;
 const EXPIRY_LIMIT_MS = 20_000;
 
@@ -74,11 +76,14 @@ class Comparison {
     return this.#count;
   }
 
-  /** How many changes a start takes is the server's own affair. */
+  /**
+   * Brings both servers to the same index, since each makes a different number of changes at
+   * startup.
+   */
   async #align(): Promise<void> {
     const fill = { method: "PUT", path: "/v2/keys/fill", body: "value=" };
     for (;;) {
-      // A start is over when nothing changes by itself any more.
+      // Startup is complete once the indexes stop changing by themselves.
       const [a, b] = await this.#indexes();
       await pause(300);
       const [laterA, laterB] = await this.#indexes();
@@ -104,7 +109,7 @@ class Comparison {
     return this.#check(request, replies);
   }
 
-  /** A watch is there before the change that it waits for. */
+  /** Compares a watch that is established before the change that triggers it. */
   async #watch(): Promise<void> {
     const path = this.#generator.key();
     const free: V2Request = { method: "PUT", path, body: "value=seen", user: "root:pw" };
@@ -149,7 +154,7 @@ class Comparison {
   }
 }
 
-/** What must be the same, as text. */
+/** Formats the parts of a response that must match on both servers. */
 function comparable({ path }: V2Request, { status, headers, body }: V2Reply): string {
   const lines = [String(status)];
   for (const name of sameHeaders) lines.push(`${name}: ${headers[name] ?? "-"}`);
@@ -157,7 +162,7 @@ function comparable({ path }: V2Request, { status, headers, body }: V2Reply): st
     lines.push(`${name}: ${headers[name] === undefined ? "no" : "yes"}`);
   let text = body.replace(/"expiration":"[^"]*"/g, '"expiration":"T"');
   text = text.replace(/"ttl":\d+/g, (ttl) => `"ttl":${Math.round(Number(ttl.slice(6)) / 100)}`);
-  // Only sorted listings have an order.
+  // Only sorted listings have a defined order.
   if (!/sorted=(true|1)/.test(path) && text.includes('"nodes"')) {
     text = JSON.stringify(sortNodes(JSON.parse(text)));
   }
@@ -189,7 +194,10 @@ export function send(url: string, request: V2Request): Promise<V2Reply> {
 }
 
 interface OpenedRequest {
-  /** The head of the answer is there: a watch counts from now on. False: it was refused. */
+  /**
+   * Resolves when the response headers arrive: true if the watch is now active, false if the
+   * request was rejected.
+   */
   readonly hasBegun: Promise<boolean>;
   readonly reply: Promise<V2Reply>;
 }

@@ -1,4 +1,7 @@
-/** The v2 API gives what that of Go etcd 3.4 gives, to random requests. More: `main.ts` beside it. */
+/**
+ * Checks that the v2 API responds to random requests as Go etcd 3.4 does. For longer runs, use
+ * `main.ts` in this directory.
+ */
 
 import { test } from "node:test";
 import { kvorumServer, referenceServer } from "../process/server-command.ts";
@@ -9,7 +12,7 @@ const REQUESTS = 300;
 
 const reference = referenceServer();
 
-test(`${REQUESTS} random requests of the v2 API get the answers of Go etcd, seed ${SEED}`, {
+test(`${REQUESTS} random v2 API requests get the same responses as from Go etcd, seed ${SEED}`, {
   skip: reference === null ? "not on PATH: etcd" : false,
   timeout: 120_000,
 }, async () => {

@@ -1,15 +1,16 @@
 /**
- * Carries out written exchanges (exchanges.ts) with a member, and compares what it answers.
+ * Runs the scripted exchanges in exchanges.ts against a member and checks its responses.
  *
- * An exchange is a request, the headers that are looked at, and the answer:
+ * An exchange consists of a request, the response headers to check, and the expected response:
  *
- *   as root:pw PUT /v2/keys/a value=x        "as" and the body may be missing
+ *   as root:pw PUT /v2/keys/a value=x        "as" and the body are optional
  *   X-Etcd-Index: @1
  *   201 {"action":"set",...}
  *
- * A body is a form, or JSON where it begins with a brace; another type stands in brackets before it.
- * `@1` is the index of the first change of the section, `#1` the same in 20 digits, `<time>`, `<ttl>`,
- * `<id>`, `<number>` and `<any>` stand for what differs from run to run.
+ * A body is form-encoded, or JSON if it starts with a brace. Any other content type is given in
+ * brackets before the body. `@1` is the index of the section's first change, and `#1` is the same
+ * index padded to 20 digits. `<time>`, `<ttl>`, `<id>`, `<number>` and `<any>` match values that
+ * vary between runs.
  */
 
 import assert from "node:assert/strict";
@@ -18,7 +19,7 @@ import type { V2Request } from "./request-generator.ts";
 
 export interface Exchange {
   readonly request: V2Request;
-  /** As written. */
+  /** The request line as written in the script. */
   readonly line: string;
   readonly headers: readonly (readonly [name: string, value: string])[];
   readonly answer: string;
@@ -65,7 +66,7 @@ function requestOf([, user, method, path, type, body]: RegExpExecArray): V2Reque
   };
 }
 
-/** @throws AssertionError at the first answer that differs. */
+/** @throws AssertionError at the first unexpected response. */
 export async function runExchanges(url: string, exchanges: readonly Exchange[]): Promise<void> {
   const base = await indexOf(url);
   const numbered = (text: string): string =>
@@ -89,7 +90,7 @@ export async function indexOf(url: string): Promise<number> {
   return Number(headers["x-etcd-index"]);
 }
 
-/** Status and body on one line. */
+/** Formats the status and body on one line. */
 export function shown({ status, body }: V2Reply): string {
   return `${status} ${body.trimEnd()}`.trimEnd();
 }

@@ -1,6 +1,6 @@
 /**
- * Every request and reply that the description of the v2 API is made of, in its order, from a member
- * of ours and from Debian's: what is expected here is what etcd does.
+ * Runs every exchange of the v2 API specification, in order, against both Kvorum and Debian's etcd.
+ * The etcd run confirms that the expected responses are correct.
  */
 
 import assert from "node:assert/strict";
@@ -16,7 +16,7 @@ const HISTORY_EVENTS = 1000;
 for (const command of [kvorumServer(), referenceServer()]) {
   const name = command?.label ?? "etcd";
   const skip = command === null ? `not there: ${name}` : false;
-  test(`${name} answers as described, section by section`, {
+  test(`${name} responds as specified in every section`, {
     skip,
     timeout: 180_000,
   }, async (t) => {
@@ -26,13 +26,15 @@ for (const command of [kvorumServer(), referenceServer()]) {
       for (const [section, text] of Object.entries(exchangesBySection)) {
         await t.test(section, () => runExchanges(clientUrl, parseExchanges(text)));
       }
-      await t.test("a watch answers at once, and has its event later", () => watchLive(clientUrl));
-      await t.test("history ends after a thousand events", () => outliveHistory(clientUrl));
-      await t.test("keys and events outlive a restart", () => outliveRestart(member));
+      await t.test("a watch sends its headers immediately and its event later", () =>
+        watchLive(clientUrl),
+      );
+      await t.test("the event history is limited to 1000 events", () => outliveHistory(clientUrl));
+      await t.test("keys and events survive a restart", () => outliveRestart(member));
     });
   });
 
-  test(`${name} serves nothing below /v2 where it is switched off`, { skip }, async () => {
+  test(`${name} serves nothing under /v2 if the v2 API is disabled`, { skip }, async () => {
     await withMember(command!, ["--enable-v2=false"], async ({ clientUrl }) => {
       for (const path of ["/v2/keys/a", "/v2/members", "/v2/machines", "/v2/auth/enable"]) {
         assert.equal((await send(clientUrl, { method: "GET", path })).status, 404, path);
@@ -54,7 +56,10 @@ async function withMember(
   }
 }
 
-/** A start makes changes of its own: the last is the cluster's version, which is shown then. */
+/**
+ * Waits for the changes that a member makes at startup. The last one sets the cluster version,
+ * which /version then reports.
+ */
 async function untilSettled(url: string): Promise<void> {
   for (;;) {
     const { body } = await send(url, { method: "GET", path: "/version" });
@@ -115,7 +120,7 @@ async function outliveRestart(member: MemberProcess): Promise<void> {
     );
   const before = await read();
   await member.restart();
-  // What is left of a time to live is another number by then.
+  // Remaining TTLs will have changed by then.
   const withoutTtl = (texts: readonly string[]) =>
     texts.map((text) => text.replace(/"ttl":\d+,/g, ""));
   assert.deepEqual(withoutTtl(await read()), withoutTtl(before));

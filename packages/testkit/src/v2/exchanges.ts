@@ -1,6 +1,6 @@
 /**
- * Requests to the v2 API and what etcd 3.4 answers, in the order of docs/spec/v2-api.md, written as
- * exchange-run.ts reads them. Each section begins with what the one before it has left.
+ * v2 API requests and the responses of etcd 3.4, in the order of docs/spec/v2-api.md and in the
+ * format of exchange-run.ts. Each section starts from the state that the previous one left.
  */
 
 export const exchangesBySection: { readonly [section: string]: string } = {

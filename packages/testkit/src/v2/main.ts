@@ -1,7 +1,9 @@
 /**
- * Longer comparisons of the v2 API with Go etcd 3.4 from the command line:
+ * Command-line tool for longer comparisons of the v2 API with Go etcd 3.4:
+ *
  *   node packages/testkit/dist/v2/main.js [--seed N] [--seeds N] [--requests N] [--all]
- * With --all a difference is printed and the run goes on.
+ *
+ * With --all, each difference is printed and the run continues.
  */
 
 import { parseArgs } from "node:util";

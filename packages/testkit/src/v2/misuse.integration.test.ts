@@ -1,4 +1,7 @@
-/** Clients of the v2 API that are slow, huge or many leave the member serving everybody else. */
+/**
+ * Checks that slow, oversized or numerous v2 API requests do not stop the member from serving other
+ * clients.
+ */
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -9,7 +12,7 @@ import { ServerFixture } from "../interop/server-fixture.ts";
 import { send } from "./compare-v2.ts";
 
 const WATCHERS = Number(process.env["WATCHERS"] ?? 1000);
-/** Connections opened at one time. */
+/** Number of connections opened concurrently. */
 const BATCH = 200;
 
 const fixture = new ServerFixture();
@@ -26,7 +29,7 @@ async function assertServes(context: string): Promise<void> {
   assert.ok((await send(fixture.member.clientUrl, put)).status <= 201, context);
 }
 
-/** A raw connection that has sent this. */
+/** Opens a raw connection and sends `text`. */
 async function open(text: string): Promise<Socket> {
   const socket = connect(fixture.member.clientPort, "127.0.0.1");
   socket.on("error", () => {});
@@ -41,12 +44,12 @@ async function replyTo(text: string): Promise<string> {
   socket.on("data", (chunk: Buffer) => {
     reply += chunk.toString("latin1");
   });
-  // A reset after the reply is as good as an end.
+  // A connection reset after the response is treated as a normal close.
   await new Promise((resolve) => socket.on("close", resolve));
   return reply;
 }
 
-test(`${WATCHERS} idle watchers all get the event that they wait for`, options, async () => {
+test(`${WATCHERS} idle watchers all receive their event`, options, async () => {
   const { clientPort } = fixture.member;
   const events: Promise<string>[] = [];
   for (let i = 0; i < WATCHERS; i += BATCH) {
@@ -82,7 +85,7 @@ test(`${WATCHERS} idle watchers all get the event that they wait for`, options, 
   assert.match([...distinct][0]!, /"value":"rings"/);
 });
 
-test("headers and bodies that do not end keep nobody waiting", options, async () => {
+test("incomplete headers and bodies do not block other clients", options, async () => {
   const sockets = await Promise.all(
     Array.from({ length: 200 }, (_, i) =>
       open(
@@ -97,9 +100,9 @@ test("headers and bodies that do not end keep nobody waiting", options, async ()
   for (const socket of sockets) socket.destroy();
 });
 
-test("huge URLs, keys and bodies are refused", options, async () => {
+test("oversized URLs, keys and bodies are rejected", options, async () => {
   const long = "x".repeat(2 << 20);
-  // Empty where the connection was cut before the client had sent it all.
+  // The response is empty if the connection was closed before the client finished sending.
   assert.match(
     await replyTo(`GET /v2/keys/${long} HTTP/1.1\r\nHost: x\r\n\r\n`),
     /^(HTTP\/1.1 431 |$)/,
@@ -115,7 +118,7 @@ test("huge URLs, keys and bodies are refused", options, async () => {
   await assertServes("after huge requests");
 });
 
-test("doubled headers make no second request", options, async () => {
+test("conflicting length headers cannot smuggle a second request", options, async () => {
   const form = "Content-Type: application/x-www-form-urlencoded\r\n";
   const smuggled = "DELETE /v2/keys/alive HTTP/1.1\r\nHost: x\r\n\r\n";
   await assertServes("before doubled headers");
@@ -132,7 +135,7 @@ test("doubled headers make no second request", options, async () => {
   assert.equal(alive.status, 200);
 });
 
-test("escaped paths reach no more than the keys of users", options, async () => {
+test("percent-encoded paths cannot reach keys outside the user keys", options, async () => {
   const { clientUrl } = fixture.member;
   const put = (path: string) => send(clientUrl, { method: "PUT", path, body: "value=9.9.9" });
   const version = await send(clientUrl, { method: "GET", path: "/version" });

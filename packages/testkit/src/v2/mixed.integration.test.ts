@@ -1,6 +1,6 @@
 /**
- * Go members of etcd 3.4 and Kvorum members keep the same v2 keyspace, indexes and history included,
- * through kills, restarts, and snapshots that go either way.
+ * Checks that Go etcd 3.4 members and Kvorum members keep identical v2 stores, including indexes
+ * and history, across kills, restarts and snapshots sent in either direction.
  */
 
 import assert from "node:assert/strict";
@@ -14,7 +14,7 @@ import { send } from "./compare-v2.ts";
 import type { V2Request } from "./request-generator.ts";
 
 const SEED = Number(process.env["SEED"] ?? 1);
-/** Go members of 3.4 keep this many entries behind a snapshot, whatever their flags say. */
+/** Go etcd 3.4 retains this many log entries before a snapshot, regardless of its flags. */
 const KEPT_ENTRIES = 5000;
 const SENDERS = 32;
 const AGREEMENT_LIMIT_MS = 30_000;
@@ -27,7 +27,7 @@ class Traffic {
     this.#cluster = cluster;
   }
 
-  /** Requests to whoever runs, many at a time; what is lost on the way does not matter. */
+  /** Sends `count` requests concurrently to random running members, ignoring failures. */
   async send(count: number): Promise<void> {
     let left = count;
     const sender = async (): Promise<void> => {
@@ -60,15 +60,15 @@ class Traffic {
   }
 }
 
-/** All keys, and the last events of the history, as one member has them. */
+/** Returns one member's keys and a recent event from its history, as a string. */
 async function stateOf({ clientUrl }: ClusterMember): Promise<string> {
   const all = { method: "GET", path: "/v2/keys/?recursive=true&sorted=true" };
   const { headers, body } = await send(clientUrl, all);
   const index = Number(headers["x-etcd-index"]);
-  // Later than any write by itself: nothing but the change of a key answers.
+  // Start at a past index, so that the watch returns a recorded key change without waiting.
   const path = `/v2/keys/?wait=true&recursive=true&waitIndex=${Math.max(1, index - 900)}`;
   const event = await send(clientUrl, { method: "GET", path });
-  // Go shows what was left when it applied the event, also where that is less than nothing.
+  // Go reports the TTL that remained when it applied the event, which can be negative.
   return `${index} ${body} ${event.body}`.replace(/"ttl":-?\d+,/g, "");
 }
 

@@ -1,6 +1,6 @@
 /**
- * Patroni with a PostgreSQL of its own, which finds its cluster through the v2 API of a member. Files
- * are in one directory; both programs run as an ordinary user, since PostgreSQL refuses to be root's.
+ * A Patroni node with its own PostgreSQL, coordinated through a member's v2 API. All files are in
+ * one directory. Both programs run as an unprivileged user, since PostgreSQL does not run as root.
  */
 
 import { execFile } from "node:child_process";
@@ -20,7 +20,7 @@ import { HANG_LIMIT_MS } from "../process/time-limits.ts";
 
 export interface PatroniPlace {
   readonly name: string;
-  /** Its parent; others must be allowed to enter it. */
+  /** Parent of the node's directory. Must be traversable by other users. */
   readonly directory: string;
   /** Host and port of a member. */
   readonly etcd: string;
@@ -34,7 +34,10 @@ const CLUSTER = "people";
 const NEEDED = ["initdb", "pg_basebackup", "pg_ctl", "postgres", "psql"];
 const run = promisify(execFile);
 
-/** Where PostgreSQL's programs are, as Debian lays them or on PATH; null: nowhere. */
+/**
+ * Returns the directory of PostgreSQL's binaries, in Debian's location or on PATH, or null if there
+ * is none.
+ */
 export function postgresPrograms(): string | null {
   const versions = existsSync(DEBIAN_ROOT) ? readdirSync(DEBIAN_ROOT) : [];
   const places = [
@@ -58,12 +61,12 @@ export class PatroniNode {
     this.#config = join(this.#directory, "patroni.yml");
     mkdirSync(this.#directory);
     if (isRoot()) chownSync(this.#directory, NOBODY, NOBODY);
-    // What is JSON is YAML as well.
+    // JSON is valid YAML.
     writeFileSync(this.#config, JSON.stringify(this.#settings()));
     this.#patroni = new ServerChild(join(place.directory, `${place.name}.log`));
   }
 
-  /** Also PostgreSQL's; empty before the first start. */
+  /** The output of Patroni and PostgreSQL. Empty before the first start. */
   get output(): string {
     return existsSync(this.#patroni.logPath) ? this.#patroni.output : "";
   }
@@ -76,12 +79,12 @@ export class PatroniNode {
     ]);
   }
 
-  /** Both programs at once, without a word to anybody. */
+  /** Kills Patroni and PostgreSQL without notifying the cluster. */
   async kill(): Promise<void> {
     await this.#patroni.kill();
     const pidFile = join(this.#directory, "data/postmaster.pid");
     if (!existsSync(pidFile)) return;
-    // PostgreSQL's way to end at once; SIGKILL would leave its shared memory behind.
+    // SIGQUIT is PostgreSQL's immediate shutdown. SIGKILL would leak its shared memory.
     signal(Number(readFileSync(pidFile, "utf8").split("\n")[0]), "SIGQUIT");
     await until(async () => !existsSync(pidFile), {
       limitMs: HANG_LIMIT_MS,
@@ -89,7 +92,7 @@ export class PatroniNode {
     });
   }
 
-  /** Whether Patroni says of its PostgreSQL that it is one and runs. */
+  /** Whether Patroni reports that its PostgreSQL is running in `role`. */
   async is(role: "primary" | "replica"): Promise<boolean> {
     const url = `http://127.0.0.1:${this.#place.restPort}/${role}`;
     return await fetch(url).then(
@@ -98,7 +101,10 @@ export class PatroniNode {
     );
   }
 
-  /** What psql prints; null where PostgreSQL refuses, or does not listen. */
+  /**
+   * Runs `statement` with psql and returns the output, or null if it fails or PostgreSQL is not
+   * listening.
+   */
   async sql(statement: string): Promise<string | null> {
     const target = ["-h", "127.0.0.1", "-p", `${this.#place.postgresPort}`, "-U", "postgres"];
     const program = join(postgresPrograms()!, "psql");
@@ -108,7 +114,7 @@ export class PatroniNode {
     );
   }
 
-  /** @throws Error with what the tool prints where it fails. */
+  /** @throws Error with the output of patronictl if it fails. */
   async patronictl(...words: readonly string[]): Promise<string> {
     return (await run("patronictl", ["-c", this.#config, ...words])).stdout;
   }
@@ -127,7 +133,7 @@ export class PatroniNode {
       etcd: { host: etcd },
       restapi: { listen: restAddress, connect_address: restAddress },
       bootstrap: {
-        // The shortest that Patroni takes.
+        // The minimum values that Patroni accepts.
         dcs: { ttl: 20, loop_wait: 1, retry_timeout: 3 },
         initdb: [{ encoding: "UTF8" }, { locale: "C" }, "no-sync"],
       },

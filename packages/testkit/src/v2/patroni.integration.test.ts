@@ -1,4 +1,7 @@
-/** Patroni keeps a PostgreSQL cluster by the v2 API: it elects, replicates, switches and fails over. */
+/**
+ * Runs a Patroni-managed PostgreSQL cluster on the v2 API: election, replication, switchover and
+ * failover.
+ */
 
 import assert from "node:assert/strict";
 import { chmodSync } from "node:fs";
@@ -18,7 +21,7 @@ const missing =
   skipWithout("patroni", "patronictl") ||
   (postgresPrograms() === null && "neither on PATH nor in /usr/lib/postgresql: PostgreSQL");
 
-test("Patroni runs PostgreSQL on two machines and changes the leader", {
+test("Patroni runs PostgreSQL on two nodes and changes the leader", {
   skip: typeof server === "string" ? server : missing,
   timeout: 3 * HANG_LIMIT_MS,
 }, async () => {
@@ -60,13 +63,13 @@ async function changeLeaders(ann: PatroniNode, ben: PatroniNode): Promise<void> 
   await leads(ben, "insert into people values ('joe')");
   await holds(ann, "eve joe");
 
-  // Nobody gives up the leader's key: it has to expire.
+  // The leader key is not released, so it has to expire.
   await ben.kill();
   await leads(ann, "insert into people values ('zoe')");
   assert.equal(await ann.sql(PEOPLE), "eve joe zoe");
 }
 
-/** Waits until the node leads and has carried out the statement. */
+/** Waits until the node is the primary and has executed `statement`. */
 async function leads(node: PatroniNode, statement: string): Promise<void> {
   await until(async () => (await node.is("primary")) && (await node.sql(statement)) !== null, {
     limitMs: HANG_LIMIT_MS,
@@ -74,7 +77,7 @@ async function leads(node: PatroniNode, statement: string): Promise<void> {
   });
 }
 
-/** Waits until the node follows and has these rows. */
+/** Waits until the node is a replica and has the given rows. */
 async function holds(node: PatroniNode, people: string): Promise<void> {
   await until(async () => (await node.is("replica")) && (await node.sql(PEOPLE)) === people, {
     limitMs: HANG_LIMIT_MS,

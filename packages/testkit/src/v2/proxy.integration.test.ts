@@ -1,4 +1,7 @@
-/** `etcd --proxy`: what it lets through, and what it answers itself, ours as Debian's. */
+/**
+ * Checks which requests `etcd --proxy` forwards and which it handles itself, in both Kvorum and
+ * Debian's etcd.
+ */
 
 import { test } from "node:test";
 import { until } from "../cluster/cluster.ts";
@@ -10,7 +13,7 @@ import { TemporaryDirectory } from "../process/temporary-directory.ts";
 import { HANG_LIMIT_MS } from "../process/time-limits.ts";
 import { parseExchanges, runExchanges } from "./exchange-run.ts";
 
-/** The key is there before. */
+/** Expected exchanges for each proxy mode. The key is created beforehand. */
 const exchangesByMode = {
   readonly: `
 GET /v2/keys/k
@@ -72,7 +75,7 @@ for (const command of [kvorumServer(), referenceServer()]) {
     timeout: 2 * HANG_LIMIT_MS,
   };
   for (const [mode, exchanges] of Object.entries(exchangesByMode)) {
-    test(`${name} --proxy ${mode} forwards what it may`, options, async () => {
+    test(`${name} --proxy ${mode} forwards only the allowed requests`, options, async () => {
       await using member = await MemberProcess.start({
         command: command!,
         flags: ["--enable-v2"],

@@ -1,4 +1,4 @@
-/** The recipes for the v2 API in docs/examples/v2, run as they stand there. */
+/** Runs the v2 API recipes in docs/examples/v2, unmodified. */
 
 import assert from "node:assert/strict";
 import { type ChildProcess, spawn } from "node:child_process";
@@ -19,7 +19,7 @@ after(async () => {
   await fixture.stop();
 });
 
-/** Starts a script with the member's URL in front; it has a process group of its own. */
+/** Starts a script in a new process group, with the member's URL as its first argument. */
 function start(script: string, ...words: readonly string[]): ChildProcess {
   const path = join(repositoryRoot, "docs/examples/v2", script);
   const child = spawn("sh", [path, fixture.member.clientUrl, ...words], {
@@ -30,7 +30,7 @@ function start(script: string, ...words: readonly string[]): ChildProcess {
   return child;
 }
 
-/** With everything that it has started, at once: as a machine that loses its power. */
+/** Kills the child and all its descendants simultaneously, as a power failure would. */
 function killTree(child: ChildProcess): void {
   children.delete(child);
   try {
@@ -51,13 +51,13 @@ async function output(child: ChildProcess): Promise<string> {
   return text;
 }
 
-/** The first line that it prints. */
+/** Resolves with the first line that the child prints. */
 async function firstLine(child: ChildProcess): Promise<string> {
   const [chunk] = (await once(child.stdout!, "data")) as [Buffer];
   return chunk.toString().trim();
 }
 
-test("of many who create a key at once, exactly one wins", options, async () => {
+test("exactly one of many concurrent creates of a key succeeds", options, async () => {
   const { clientUrl } = fixture.member;
   const replies = await Promise.all(
     Array.from({ length: 30 }, (_, i) =>
@@ -84,7 +84,7 @@ test("lock.sh lets one command run at a time", options, async () => {
     assert.ok(spans[i]![0]! > spans[i - 1]![1]!, String(spans));
 });
 
-test("the lock of a holder that dies goes on to the next", options, async () => {
+test("the lock passes to the next waiter if its holder is killed", options, async () => {
   const holder = start("lock.sh", "mortal", "3", "sh", "-c", "echo held; sleep 60");
   assert.equal(await firstLine(holder), "held");
   const next = output(start("lock.sh", "mortal", "3", "echo", "mine"));
@@ -92,7 +92,7 @@ test("the lock of a holder that dies goes on to the next", options, async () => 
   assert.equal(await next, "mine\n");
 });
 
-test("ordered-lock.sh gives turns in the order of arrival", options, async () => {
+test("ordered-lock.sh grants the lock in FIFO order", options, async () => {
   const { clientUrl } = fixture.member;
   const first = start("ordered-lock.sh", "line", "30", "sh", "-c", "echo held; sleep 2");
   assert.equal(await firstLine(first), "held");
@@ -102,7 +102,7 @@ test("ordered-lock.sh gives turns in the order of arrival", options, async () =>
     waiting.push(
       output(start("ordered-lock.sh", "line", "30", "echo", String(i))).then(() => order.push(i)),
     );
-    // The next comes when this one stands in line.
+    // Wait until this waiter is queued before starting the next one.
     for (;;) {
       const { body } = await send(clientUrl, { method: "GET", path: "/v2/keys/queues/line" });
       if ((body.match(/waiting/g) ?? []).length >= i + 2) break;
@@ -112,7 +112,7 @@ test("ordered-lock.sh gives turns in the order of arrival", options, async () =>
   assert.deepEqual(order, [0, 1, 2]);
 });
 
-test("queue.sh gives each job to one taker, the oldest first", options, async () => {
+test("queue.sh delivers each job to one consumer, oldest first", options, async () => {
   for (const job of ["first", "second job", "third"]) {
     await output(start("queue.sh", "work", "put", job));
   }
@@ -124,7 +124,7 @@ test("queue.sh gives each job to one taker, the oldest first", options, async ()
   assert.equal(await late, "late\n");
 });
 
-test("election.sh has one leader, and another one when it dies", options, async () => {
+test("election.sh elects one leader, and a new one if it is killed", options, async () => {
   const leader = start("election.sh", "shift", "3", "ann", "sh", "-c", "echo ann; sleep 60");
   assert.equal(await firstLine(leader), "ann");
   const second = start("election.sh", "shift", "3", "bob", "echo", "bob");

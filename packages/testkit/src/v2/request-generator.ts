@@ -1,6 +1,7 @@
 /**
- * Random requests to the v2 API, from a seed: few keys, so that they meet; every parameter, also
- * where it has no sense; accounts and who they are now and then.
+ * Generates random v2 API requests from a seed. It uses few keys, so that requests collide, and
+ * every parameter, even in meaningless combinations. Some requests manage accounts or carry
+ * credentials.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -29,7 +30,7 @@ export class RequestGenerator {
     this.#random = random;
   }
 
-  /** @param index - the keyspace's, so that conditions sometimes hold. */
+  /** @param index - the v2 store's current index, so that some conditional requests succeed. */
   next(index: number): V2Request {
     const random = this.#random;
     const request = random.chance(1, 12) ? this.#account() : this.#keys(index);

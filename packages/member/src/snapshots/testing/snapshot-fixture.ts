@@ -1,4 +1,4 @@
-/** A member's disk in memory with a store on it, for the tests of snapshots on their way. */
+/** An in-memory member disk with a store, for tests of snapshot transfer. */
 
 import { type Timers, utf8ToBytes } from "@kvorum/base";
 import { raftpb } from "@kvorum/proto";
@@ -37,7 +37,7 @@ export interface SnapshotSite {
   readonly disk: Disk;
   readonly fileSystem: FileSystem;
   readonly engine: BackendEngine;
-  /** One put, as entry `index` of term 3. */
+  /** Applies a put as entry `index` of term 3. */
   put(index: number, key: string, value: string): void;
 }
 
@@ -80,7 +80,7 @@ export function snapshotSite({ fault }: { readonly fault?: FaultHook } = {}): Sn
   };
 }
 
-/** InternalRaftRequest: a put, and a header with the index as its id. */
+/** Encodes an InternalRaftRequest with a put, using `index` as the request ID. */
 function putEntry(index: number, key: string, value: string): Uint8Array {
   const field = (tag: number, bytes: Uint8Array): number[] => [tag, bytes.length, ...bytes];
   const put = [...field(0x0a, utf8ToBytes(key)), ...field(0x12, utf8ToBytes(value))];

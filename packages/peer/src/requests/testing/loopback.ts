@@ -1,4 +1,4 @@
-/** A PeerServices to be filled per test, behind a real HTTP server on a fresh loopback port. */
+/** Serves a test's PeerServices from a real HTTP server on an ephemeral loopback port. */
 
 import {
   createServer,
@@ -13,7 +13,7 @@ import { PeerRequestHandler } from "../peer-request-handler.ts";
 
 export const CLUSTER_ID = 0xba727bc531d249a5n;
 
-/** Refuses everything that a test does not expect. */
+/** Returns PeerServices whose methods throw unless `expected` provides them. */
 export function services(expected: Partial<PeerServices>): PeerServices {
   const unexpected = (name: string) => (): never => {
     throw new Error(`${name} was not expected`);
@@ -33,7 +33,7 @@ export function services(expected: Partial<PeerServices>): PeerServices {
 export interface Loopback extends AsyncDisposable {
   readonly url: string;
   readonly port: number;
-  /** What services failed with. */
+  /** The unexpected errors that the services threw. */
   readonly failures: unknown[];
 }
 
@@ -79,7 +79,7 @@ export interface RawResponse {
   readonly text: string;
 }
 
-/** One request as any HTTP client would make it. */
+/** Sends a request with a plain HTTP client. */
 export function rawRequest(
   port: number,
   options: { method: string; path: string; headers?: Record<string, string>; body?: Uint8Array },

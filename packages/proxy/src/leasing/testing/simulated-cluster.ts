@@ -1,6 +1,6 @@
 /**
- * A cluster for proxies that own keys, in simulated time: requests and answers take time, get lost or
- * come late, connections break for longer than leases live.
+ * A simulated cluster for leasing proxies. Requests and responses can be delayed or lost, and
+ * connections can be down for longer than a lease's TTL.
  */
 
 import { type Random, utf8ToBytes } from "@kvorum/base";
@@ -26,7 +26,7 @@ const methods = {
   "/etcdserverpb.KV/Txn": ["Txn", pb.decodeTxnRequest, pb.encodeTxnResponse],
 } as const;
 
-/** Of the first write. */
+/** The revision of the first write. */
 const FIRST_REVISION = 2;
 
 export class SimulatedCluster {
@@ -51,7 +51,7 @@ export class SimulatedCluster {
     return this.#model.revision;
   }
 
-  /** The key as it was at a revision. */
+  /** Returns the key's state at `revision`. */
   at(name: string, revision: number): KeyValue | null {
     const versions = this.#versions.get(name) ?? [];
     return versions.findLast((version) => version.revision <= revision)?.kv ?? null;
@@ -84,7 +84,7 @@ export class SimulatedCluster {
     return id;
   }
 
-  /** Its life in seconds. */
+  /** Renews a lease. Returns its TTL in seconds, or 0 if it does not exist. */
   renew(id: bigint): number {
     const lease = this.#leases.get(id);
     if (lease === undefined) return 0;
@@ -100,7 +100,7 @@ export class SimulatedCluster {
     return this.#log.slice(revision - FIRST_REVISION);
   }
 
-  /** Hears of events at once. */
+  /** Registers a listener that receives events synchronously. */
   listen(listener: (events: readonly LoggedEvent[]) => void): () => void {
     this.#listeners.add(listener);
     return () => void this.#listeners.delete(listener);
@@ -127,11 +127,11 @@ export class SimulatedCluster {
   }
 }
 
-/** One proxy's way to the cluster. */
+/** One proxy's connection to the cluster. */
 export class SimulatedLink implements LeasingCluster, KvService {
-  /** Nothing passes. */
+  /** While true, all messages are dropped. */
   isCut = false;
-  /** Of a hundred answers. */
+  /** The percentage of calls that get no response. */
   lostPercent = 0;
   readonly #cluster: SimulatedCluster;
 
@@ -226,7 +226,7 @@ export class SimulatedLink implements LeasingCluster, KvService {
         await this.#pass();
         if (!this.isCut) return response;
       } else if (random.below(2) === 0) {
-        // It is still on its way, and arrives when nobody thinks of it any more.
+        // The request is still in flight, and arrives after the caller has stopped waiting.
         time.after(random.below(10_000), () => {
           if (this.isCut) return;
           try {
@@ -237,7 +237,7 @@ export class SimulatedLink implements LeasingCluster, KvService {
         });
       }
       await this.#pass(200);
-      // Or whoever asked has lost patience.
+      // A retryable request can also fail, as if its caller had timed out.
       const isOver = !isRepeatable || random.below(3) === 0;
       if (isOver) throw failed("connection lost", "may have happened");
     }
@@ -251,7 +251,7 @@ export class SimulatedLink implements LeasingCluster, KvService {
   }
 }
 
-/** Of a client that waits as long as it takes. */
+/** Returns a call from a client that never times out. */
 export function callWithRetry(token?: string): UnaryCall {
   return {
     metadata: () => token,

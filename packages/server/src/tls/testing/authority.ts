@@ -1,4 +1,4 @@
-/** Authorities, certificates and revocation lists for tests, made when a test wants them. */
+/** Generates CAs, certificates and CRLs on demand for tests. */
 
 import "reflect-metadata";
 import { KeyObject, webcrypto } from "node:crypto";
@@ -13,9 +13,11 @@ export interface Issued {
 
 export interface IssueOptions {
   readonly commonName: string;
-  /** DNS names and addresses; none: the extension is left out. */
+  /**
+   * DNS names and IP addresses for the SAN extension. If there are none, the extension is omitted.
+   */
   readonly names?: readonly string[];
-  /** By default it serves clients and servers both. */
+  /** Extended key usages. By default the certificate is valid for both clients and servers. */
   readonly usages?: readonly ("serverAuth" | "clientAuth")[];
   readonly notBefore?: Date;
   readonly notAfter?: Date;
@@ -24,7 +26,7 @@ export interface IssueOptions {
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const HOUR_MS = 3_600_000;
 
-/** Signs certificates under a name of its own. */
+/** A self-signed test CA. */
 export class Authority {
   readonly #name: string;
   readonly #keys: webcrypto.CryptoKeyPair;
@@ -79,7 +81,7 @@ export class Authority {
     return { cert: certificate.toString("pem"), key: String(key), serialNumber };
   }
 
-  /** A list that takes these certificates back. */
+  /** Returns a CRL that revokes `certificates`. */
   async revoke(certificates: readonly Issued[], format: "pem" | "der"): Promise<Uint8Array> {
     const list = await x509.X509CrlGenerator.create({
       issuer: this.#name,
@@ -113,7 +115,7 @@ function alternativeNames(names: readonly string[]): x509.SubjectAlternativeName
   );
 }
 
-/** By its basic constraints alone, whatever it may sign. */
+/** Returns whether the basic constraints mark the certificate as a CA. Ignores key usage. */
 export function isCa(pem: string): boolean {
   const certificate = new x509.X509Certificate(pem);
   return certificate.getExtension(x509.BasicConstraintsExtension)?.ca === true;

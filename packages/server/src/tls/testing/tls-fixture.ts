@@ -1,4 +1,4 @@
-/** A listener under TLS with all its parts, files and clock in a test's hands. */
+/** A complete TLS listener whose files and clock are controlled by the test. */
 
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -18,7 +18,7 @@ import type { NameResolver } from "../client-identity.ts";
 import { ServerSide } from "../server-side.ts";
 import type { Issued } from "./authority.ts";
 
-/** Of a test's site. */
+/** The per-address limit on pending handshakes in the test fixture. */
 export const MAX_HANDSHAKES_PER_ADDRESS = 64;
 
 export const noFiles: TlsFiles = {
@@ -69,7 +69,7 @@ export function temporaryDirectory(t: TestContext): string {
   return directory;
 }
 
-/** Writes a pair; gives the two paths. */
+/** Writes a certificate and its key, and returns their paths. */
 export function writePair(
   directory: string,
   name: string,
@@ -84,7 +84,9 @@ export function writePair(
   return paths;
 }
 
-/** Certificates are made now, and have to be valid. */
+/**
+ * Returns a fake clock that starts at the real time, so that newly issued certificates are valid.
+ */
 export function tlsTime(): FakeTime {
   const time = new FakeTime({ isSoonReal: true });
   time.wallStartMs = Date.now();
@@ -97,11 +99,14 @@ export interface TlsSite {
   readonly port: number;
   readonly time: FakeTime;
   readonly lines: LogLine[];
-  /** Common names of clients whose HTTP/1.1 requests were answered. */
+  /** Common names of the clients whose HTTP/1.1 requests were served. */
   readonly served: string[];
 }
 
-/** Answers HTTP/1.1 with the client's common name, and gRPC, which peers do not speak, with Unimplemented. */
+/**
+ * Opens a listener that serves HTTP/1.1 and records each client's common name. It responds to gRPC,
+ * which peers do not use, with Unimplemented.
+ */
 export async function openSite(
   t: TestContext,
   options: {
@@ -151,14 +156,14 @@ export async function openSite(
 }
 
 export interface Visit {
-  /** What came back, or the error that ended it. */
+  /** The response, or the error that closed the connection. */
   readonly response: string;
   readonly alpn: string | false | null;
   readonly certificateSerial: string;
   readonly isResumed: boolean;
 }
 
-/** One connection: handshake, a request, the answer to its end. */
+/** Connects, completes the handshake, sends one request and reads the whole response. */
 export function visit(
   port: number,
   options: ConnectionOptions & { readonly request?: string | Uint8Array } = {},
@@ -180,7 +185,7 @@ export function visit(
     });
     socket.on("data", (chunk: Buffer) => {
       text += chunk.toString("latin1");
-      // An HTTP/2 server speaks first and stays.
+      // An HTTP/2 server sends data first and keeps the connection open.
       if (socket.alpnProtocol === "h2") end(text);
     });
     socket.on("error", (error: Error & { code?: string }) => end(error.code ?? error.message));
@@ -188,7 +193,7 @@ export function visit(
   });
 }
 
-/** Resolves when the condition holds; the test's own time limit ends it otherwise. */
+/** Resolves when `condition` holds. Has no timeout other than the test's. */
 export async function until(condition: () => boolean): Promise<void> {
   while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -1,7 +1,7 @@
 /**
- * Ways to turn a valid history into one that breaks a promise, each with the kinds of violation
- * that must be found. `apply` changes the history in place and returns false where this history
- * offers no place for it.
+ * Edits that make a valid history violate a guarantee, each with the kinds of violation that the
+ * checkers must report. `apply` modifies the history in place and returns false if the edit is not
+ * applicable to it.
  */
 
 import type { SeededRandom } from "@kvorum/base";
@@ -241,7 +241,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     name: "a deletion says that nothing was there",
     kinds: ["wrong answer", "unexplained effect", "done twice"],
     apply: (history) =>
-      // A deletion without answer would explain what this one hides.
+      // A deletion with an unknown outcome could explain the effect that this edit hides.
       !hasUnknownDeletion(history) &&
       change(
         history.operations,

@@ -1,4 +1,4 @@
-/** Things to do, by time; those of equal time in the order of their coming. */
+/** A priority queue of events ordered by time. Ties run in insertion order. */
 
 export interface QueuedEvent {
   readonly atMs: number;

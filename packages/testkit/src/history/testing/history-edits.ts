@@ -1,4 +1,4 @@
-/** What it takes to edit a recorded history: its operations, the members' logs, and its watches. */
+/** Helpers for editing the operations, member logs and watches of a recorded history. */
 
 import type { SeededRandom } from "@kvorum/base";
 import { etcdserverpb, type mvccpb } from "@kvorum/proto";
@@ -47,7 +47,7 @@ export function sameRange(a: etcdserverpb.RangeRequest, b: etcdserverpb.RangeReq
   return Buffer.from(etcdserverpb.encodeRangeRequest(a)).equals(etcdserverpb.encodeRangeRequest(b));
 }
 
-/** Changes the first operation that fits. */
+/** Applies `apply` to the first matching operation. Returns false if there is none. */
 export function change<T extends Operation>(
   operations: readonly Operation[],
   fits: (operation: Operation) => operation is T,
@@ -116,7 +116,7 @@ export function lastRevision(history: History): number {
   return history.committedLogs[0]!.toRevision;
 }
 
-/** Keys that end with a put, as the log has them. */
+/** Returns the keys whose last event in the log is a put. */
 export function lastPuts(history: History): Map<string, mvccpb.KeyValue> {
   const last = new Map<string, mvccpb.KeyValue>();
   for (const { type, kv } of logEvents(history)) {
@@ -126,7 +126,7 @@ export function lastPuts(history: History): Map<string, mvccpb.KeyValue> {
   return last;
 }
 
-/** One more revision at the end of the longest log, with one put. */
+/** Appends a revision with a single put to the longest log. */
 export function appendRevision(history: History, kv: mvccpb.KeyValue): void {
   const [log] = history.committedLogs;
   const revision = log!.toRevision + 1;
@@ -143,7 +143,7 @@ export function dropLastEvent(history: History, revision: number): void {
   );
 }
 
-/** Drops the last event of a transaction of several writes. */
+/** Drops the last event of a transaction with multiple writes. */
 export function halveTxn(history: History, outcome: Operation["outcome"]): boolean {
   const written = new Map<string, number>();
   for (const { revision, events } of history.committedLogs[0]!.revisions) {
@@ -156,7 +156,7 @@ export function halveTxn(history: History, outcome: Operation["outcome"]): boole
       const revision = requestPut === null ? undefined : written.get(nameOf(requestPut.value));
       if (revision === undefined) continue;
       const { events } = history.committedLogs[0]!.revisions[revision - 2]!;
-      // What is left must still name the author.
+      // The remaining events must still identify the transaction.
       if (!events.slice(0, -1).some(({ type }) => type === 0)) continue;
       dropLastEvent(history, revision);
       return true;
@@ -175,7 +175,7 @@ export function places(history: History, fits: (place: Place) => boolean): Place
   return history.watches.flatMap(({ segments }) => segments.flatMap(placesOf)).filter(fits);
 }
 
-/** A whole response with events. */
+/** Whether the receipt is an unfragmented response with events. */
 export function hasEvents({ receipt, segment, i }: Place): boolean {
   const { events, fragment } = receipt.response;
   return events.length > 0 && !fragment && segment.receipts[i - 1]?.response.fragment !== true;

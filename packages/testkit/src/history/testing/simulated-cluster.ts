@@ -1,9 +1,9 @@
 /**
- * Makes valid histories for the tests of the checkers: seeded clients on simulated time against a
- * store that keeps every promise. Requests are delayed, carried out in some order, answered late,
- * lost before or after they took effect, or refused; serializable reads come from members that lag;
- * watches break and are resumed. Nothing here is a cluster: the mutations of `mutations.ts` break
- * the promises afterwards.
+ * Generates valid histories for testing the checkers. Seeded clients run on simulated time against
+ * a store that upholds every guarantee. Requests are delayed, reordered, rejected, or lost before
+ * or after taking effect, and responses may be late. Serializable reads are served by lagging
+ * members, and watches fail and resume. No real cluster is involved. Violations are injected
+ * afterwards by `broken-promises.ts`.
  */
 
 import { SeededRandom } from "@kvorum/base";
@@ -18,16 +18,16 @@ export interface SimulatedHistoryOptions {
   readonly seed: number;
   readonly operationsCount: number;
   readonly profiles: readonly WorkloadProfile[];
-  /** Clients of each profile; default 3. */
+  /** Number of clients per profile. Defaults to 3. */
   readonly clientsCount?: number;
-  /** Requests lost, refused or done late; watches broken. Default true. */
+  /** Whether requests are lost, rejected or applied late, and watches fail. Defaults to true. */
   readonly hasFaults?: boolean;
-  /** Whether the members' logs are part of the history; default true. */
+  /** Whether to include the members' logs in the history. Defaults to true. */
   readonly hasLogs?: boolean;
   readonly leaseTtlSeconds?: number;
-  /** Of each client; default 2. */
+  /** Maximum number of watches per client. Defaults to 2. */
   readonly maxWatches?: number;
-  /** Longest pause of a client between requests; default 10. */
+  /** Maximum delay between a client's requests. Defaults to 10. */
   readonly thinkMs?: number;
 }
 
@@ -42,7 +42,7 @@ interface Watcher {
   readonly watch: Watch;
   readonly request: etcdserverpb.WatchCreateRequest;
   nextRevision: number;
-  /** What the client would resume from. */
+  /** The last revision that the client has seen, which determines its resume point. */
   seenRevision: number;
   isOpen: boolean;
 }
@@ -59,7 +59,7 @@ class Simulation {
   readonly #recorder = new HistoryRecorder();
   readonly #queue = new EventQueue();
   readonly #model = new ReferenceModel();
-  /** [revision] */
+  /** Events, indexed by revision. */
   readonly #log: (readonly LoggedEvent[])[] = [[], []];
   readonly #versions = new Map<string, { revision: number; kv: mvccpb.KeyValue | null }[]>();
   readonly #leases = new Map<bigint, Lease>();
@@ -92,7 +92,7 @@ class Simulation {
     }
     do {
       this.#runQueue();
-      // Watches that a compaction ends here come back and have to be served as well.
+      // Watches that are canceled by compaction here resume and must also be served.
       for (const watcher of [...this.#watchers]) this.#catchUp(watcher);
     } while (!this.#queue.isEmpty);
     if (this.#options.hasLogs ?? true) this.#recordLogs();
@@ -165,7 +165,7 @@ class Simulation {
       return;
     }
     if (fault <= 3) {
-      // It happens, perhaps long after the client gave up.
+      // The request takes effect, possibly long after the client has timed out.
       this.#after(there + this.#random.below(300), () => this.#apply(operation));
       end(there + back, () => this.#recorder.failed(operation, wireError("Timeout"), this.#nowMs));
       return;
@@ -186,7 +186,7 @@ class Simulation {
 
   // -- the store
 
-  /** Carries a request out now. */
+  /** Applies a request to the store and returns its response or error code. */
   #apply(operation: Operation): object | ErrorCode {
     switch (operation.method) {
       case "Range":
@@ -364,7 +364,7 @@ class Simulation {
     const isLive = to === now && watcher.nextRevision === now;
     watcher.nextRevision = to + 1;
     if (events.length === 0) return;
-    // A catch-up batch carries the store's revision, ahead of what it delivers.
+    // A catch-up batch carries the store's current revision, which is ahead of its events.
     const revision = isLive ? events[0]!.kv!.modRevision : now;
     const cut = request.fragment && events.length > 1 ? 1 + this.#random.below(events.length) : 0;
     for (const part of cut === 0 ? [events] : [events.slice(0, cut), events.slice(cut)]) {
@@ -415,7 +415,7 @@ class Simulation {
     this.#openWatcher(watcher.watch, request);
   }
 
-  // -- the end
+  // -- final state
 
   #recordLogs(): void {
     for (const member of MEMBERS) {
