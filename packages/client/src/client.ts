@@ -116,11 +116,11 @@ export interface MemberStream<Request, Response> extends ClientStream<Request, R
    *
    * @throws ClientError
    */
-  ask<Question, ScriptedResponse>(
-    method: Method<Question, ScriptedResponse>,
-    question: Init<Question>,
+  ask<Request, Response>(
+    method: Method<Request, Response>,
+    question: Init<Request>,
     timeoutMs: number,
-  ): Promise<ScriptedResponse>;
+  ): Promise<Response>;
 }
 
 export class Client {
@@ -587,11 +587,11 @@ class TypedStream<Request, Response> implements MemberStream<Request, Response> 
     this.#stream.cancel();
   }
 
-  async ask<Question, ScriptedResponse>(
-    method: Method<Question, ScriptedResponse>,
-    question: Init<Question>,
+  async ask<Request, Response>(
+    method: Method<Request, Response>,
+    question: Init<Request>,
     timeoutMs: number,
-  ): Promise<ScriptedResponse> {
+  ): Promise<Response> {
     try {
       return method.decode(await this.#call(method.path, method.encode(question), timeoutMs));
     } catch (failure) {

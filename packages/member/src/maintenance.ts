@@ -30,7 +30,7 @@ export interface Maintenance {
 export interface StateMaintenanceOptions {
   readonly disk: Disk;
   readonly files: FileJobs;
-  readonly upkeep: BackgroundTasks;
+  readonly background: BackgroundTasks;
   readonly duties: ClusterDuties;
   readonly world: MemberEnvironment;
 }
@@ -62,10 +62,10 @@ export class StateMaintenance implements Maintenance {
   }
 
   whenCompacted(revision: number, done: () => void): void {
-    this.#options.upkeep.compactions.whenDone(revision, done);
+    this.#options.background.compactions.whenDone(revision, done);
   }
 
   wakeCatchUp(): void {
-    this.#options.upkeep.catchUp.wake();
+    this.#options.background.catchUp.wake();
   }
 }

@@ -161,20 +161,28 @@ export class Member {
    * rejects with the error that stopped it first.
    */
   start(): Promise<void> {
-    const { departure, duties, leadership, keyspaceExpiry, leaseExpiry, links, loop, upkeep } =
-      this.#parts;
+    const {
+      selfRemoval,
+      duties,
+      leadership,
+      keyspaceExpiry,
+      leaseExpiry,
+      links,
+      loop,
+      background,
+    } = this.#parts;
     // The check has already failed the member.
     if (!duties.version.admitsStart()) return this.#started;
     const known = this.store.members.list;
     links.connect(known.length > 0 ? known : (this.#bootstrap?.members ?? []));
-    if (this.store.members.isRemoved(this.id)) departure.leave(0);
+    if (this.store.members.isRemoved(this.id)) selfRemoval.leave(0);
     // Apply committed entries first: raft does not campaign while conf changes are unapplied.
     loop.run(() => {});
     leadership.start((nowMs) => this.#reactions.ticked(nowMs));
     duties.start();
     leaseExpiry.start();
     keyspaceExpiry.start();
-    upkeep.start();
+    background.start();
     return this.#started;
   }
 
@@ -192,7 +200,7 @@ export class Member {
    * after a failure.
    */
   async stop(): Promise<void> {
-    const { backlog, failure, files, jobs, leadership, loop, transport, upkeep } = this.#parts;
+    const { backlog, failure, files, jobs, leadership, loop, transport, background } = this.#parts;
     this.#stopTimers();
     backlog.end(leadership);
     jobs.close();
@@ -201,7 +209,7 @@ export class Member {
     loop.stop();
     this.#parts.notices.flush();
     this.#failWaiting();
-    upkeep.stopCommits();
+    background.stopCommits();
     await transport.stop();
     await files.ended();
     await this.disk.close({ isClean: !failure.hasHappened });
@@ -214,12 +222,12 @@ export class Member {
 
   /** Halts after a fatal error and fails all requests, which may no longer be acknowledged. */
   #endAtOnce(): void {
-    const { jobs, loop, upkeep } = this.#parts;
+    const { jobs, loop, background } = this.#parts;
     loop.stop();
     // The batch may hold a partially applied entry; the log has the complete entry.
     this.disk.backend.giveUpBatch();
     this.#stopTimers();
-    upkeep.stopCommits();
+    background.stopCommits();
     jobs.close();
     this.#failWaiting();
   }
@@ -234,9 +242,9 @@ export class Member {
   }
 
   #stopTimers(): void {
-    const { departure, duties, files, incoming, leadership, leaseExpiry, leases } = this.#parts;
-    const { failover, keyspaceExpiry, outgoing, promotions, replacement, upkeep } = this.#parts;
-    departure.stop();
+    const { selfRemoval, duties, files, incoming, leadership, leaseExpiry, leases } = this.#parts;
+    const { failover, keyspaceExpiry, outgoing, promotions, replacement, background } = this.#parts;
+    selfRemoval.stop();
     leadership.stop();
     failover.stop();
     leases.stop();
@@ -248,7 +256,7 @@ export class Member {
     files.stop();
     leaseExpiry.stop();
     keyspaceExpiry.stop();
-    upkeep.stop();
+    background.stop();
   }
 
   // State ------------------------------------------------------------------------------------

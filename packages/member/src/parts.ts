@@ -104,7 +104,7 @@ interface Replication {
   readonly jobs: SlicedJobs;
   readonly files: FileJobs;
   readonly checkpoints: IndexCheckpoints;
-  readonly departure: SelfRemoval;
+  readonly selfRemoval: SelfRemoval;
   readonly incoming: IncomingSnapshots;
   readonly outgoing: OutgoingSnapshots;
   readonly transport: PeerTransport;
@@ -158,7 +158,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
   });
   const files = new FileJobs();
   const checkpoints = new IndexCheckpoints({ store, jobs, failed });
-  const departure = new SelfRemoval({ id, timers, logger, removed });
+  const selfRemoval = new SelfRemoval({ id, timers, logger, removed });
   const incoming = new IncomingSnapshots({ disk, files, loop, engine, logger, clock, metrics });
   const outgoing = new OutgoingSnapshots({
     disk,
@@ -192,7 +192,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     appends,
     notices,
     backlog,
-    departure,
+    selfRemoval,
     peerDown: (peerId) => {
       if (failover.peerDown(peerId)) waiters.markOrphaned(loop.queuedProposalIds);
     },
@@ -241,7 +241,7 @@ function createReplication(foundation: MemberFoundation, requestTimeoutMs: numbe
     jobs,
     files,
     checkpoints,
-    departure,
+    selfRemoval,
     incoming,
     outgoing,
     transport,
@@ -368,7 +368,7 @@ function createRequests(
 /** The member's background tasks. */
 interface Duties {
   readonly applyTiming: ApplyTiming;
-  readonly upkeep: BackgroundTasks;
+  readonly background: BackgroundTasks;
   readonly duties: ClusterDuties;
   readonly leaseExpiry: LeaseExpiry;
   readonly keyspaceExpiry: KeyspaceExpiry;
@@ -382,7 +382,7 @@ function createDuties(
   requestTimeoutMs: number,
 ): Duties {
   const { clock, timers, logger, metrics } = world;
-  const upkeep = new BackgroundTasks({
+  const background = new BackgroundTasks({
     appliedLog,
     disk,
     settings,
@@ -406,7 +406,7 @@ function createDuties(
     reads,
     published,
     failed: failure.report,
-    written: () => upkeep.commits.touch(),
+    written: () => background.commits.touch(),
   });
   const leaseExpiry = new LeaseExpiry({
     store: disk.store,
@@ -425,10 +425,10 @@ function createDuties(
     timers,
     guarded: failure.guard,
   });
-  const maintenance = new StateMaintenance({ disk, files, upkeep, duties, world });
+  const maintenance = new StateMaintenance({ disk, files, background, duties, world });
   const applyTiming = new ApplyTiming(metrics, {
     slowMs: settings.warningApplyDurationMs,
     logger,
   });
-  return { applyTiming, upkeep, duties, leaseExpiry, keyspaceExpiry, maintenance };
+  return { applyTiming, background, duties, leaseExpiry, keyspaceExpiry, maintenance };
 }

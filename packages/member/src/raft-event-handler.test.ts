@@ -30,7 +30,7 @@ test("a leader promotes its lessor once per term, even if more empty entries fol
     appliedLog: { applied: () => {} },
     failover: { wasElectionEarly: false },
     waiters: { failOrphaned: () => 0 },
-    upkeep: { snapshots: { applied: () => {} } },
+    background: { snapshots: { applied: () => {} } },
   };
   const reactions = new RaftEventHandler(
     parts as unknown as MemberParts,
@@ -67,7 +67,7 @@ function loggingReactions(): { reactions: RaftEventHandler; lines: readonly stri
     transfer: { leaderChanged: ignore },
     leases: { leaderChanged: ignore },
     duties: { publication: { check: ignore } },
-    upkeep: { snapshots: { afterSync: ignore } },
+    background: { snapshots: { afterSync: ignore } },
   };
   const metrics = { walFsyncDuration: { observe: ignore } };
   const reactions = new RaftEventHandler(

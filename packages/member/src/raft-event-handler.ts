@@ -38,7 +38,7 @@ export class RaftEventHandler implements EffectLoopEvents {
   // Entries ----------------------------------------------------------------------------------
 
   applied(outcome: ApplyOutcome, entry: raftpb.Entry): void {
-    const { appliedLog, applyTiming, duties, leadership, logger, loop, upkeep, waiters } =
+    const { appliedLog, applyTiming, duties, leadership, logger, loop, background, waiters } =
       this.#parts;
     if (outcome.fault !== null) {
       logger.warn("skipped an invalid log entry", {
@@ -50,9 +50,9 @@ export class RaftEventHandler implements EffectLoopEvents {
       applyTiming.count(outcome.requestField, outcome.error === null);
     }
     appliedLog.applied(entry, outcome);
-    upkeep.snapshots.applied(entry.Index, entry.Term);
+    background.snapshots.applied(entry.Index, entry.Term);
     if (outcome.raiseNoSpace) duties.alarms.raiseNoSpace();
-    if (outcome.compaction !== null) upkeep.compactions.wake();
+    if (outcome.compaction !== null) background.compactions.wake();
     if (outcome.confChange !== null) this.#onConfChange(outcome, entry, outcome.confChange);
     // A term's first entry is empty, but raft also replaces a rejected conf change with an empty
     // entry.
@@ -64,15 +64,15 @@ export class RaftEventHandler implements EffectLoopEvents {
   }
 
   batchApplied(durationMs: number): void {
-    const { applyTiming, duties, loop, loopHolds, upkeep } = this.#parts;
+    const { applyTiming, duties, loop, loopHolds, background } = this.#parts;
     duties.version.follow();
     applyTiming.finish(durationMs);
     loopHolds.note("apply", durationMs);
-    upkeep.batchApplied(loop.settledIndex);
+    background.batchApplied(loop.settledIndex);
   }
 
   walSynced(durationMs: number, isInline: boolean): void {
-    const { logger, loopHolds, upkeep } = this.#parts;
+    const { logger, loopHolds, background } = this.#parts;
     this.#metrics.walFsyncDuration.observe(durationMs / 1000);
     if (durationMs > SLOW_SYNC_MS) {
       logger.warn("slow fdatasync", {
@@ -81,21 +81,21 @@ export class RaftEventHandler implements EffectLoopEvents {
       });
     }
     if (isInline) loopHolds.note("wal_fsync", durationMs);
-    upkeep.snapshots.afterSync();
+    background.snapshots.afterSync();
   }
 
   #onConfChange(outcome: ApplyOutcome, entry: raftpb.Entry, change: raftpb.ConfChange): void {
-    const { links, membership, upkeep } = this.#parts;
-    upkeep.configurationChanged(entry.Index);
+    const { links, membership, background } = this.#parts;
+    background.configurationChanged(entry.Index);
     if (outcome.error === null) links.changed(change.nodeId);
     membership.applied(outcome);
     this.#onMembersChanged();
   }
 
   #onMembersChanged(): void {
-    const { departure, duties, id, leadership, store } = this.#parts;
+    const { selfRemoval, duties, id, leadership, store } = this.#parts;
     leadership.configurationChanged();
-    if (store.members.isRemoved(id)) departure.leave(REMOVAL_DELAY_MS);
+    if (store.members.isRemoved(id)) selfRemoval.leave(REMOVAL_DELAY_MS);
     duties.publication.check();
   }
 
@@ -163,7 +163,7 @@ export class RaftEventHandler implements EffectLoopEvents {
   }
 
   snapshotTaken(index: number): void {
-    this.#parts.upkeep.snapshots.superseded(index);
+    this.#parts.background.snapshots.superseded(index);
   }
 
   replacingStore(): void {
@@ -173,12 +173,12 @@ export class RaftEventHandler implements EffectLoopEvents {
   }
 
   storeReplaced(snapshot: { readonly index: number; readonly term: number }): void {
-    const { duties, jobs, links, upkeep } = this.#parts;
+    const { duties, jobs, links, background } = this.#parts;
     this.#metrics.snapshotApplyInProgress.set(0);
     // Abort jobs that started while the replacement was pending.
     jobs.abortAll(new RequestError("Stopped"));
     this.#parts.largeReads.storeReplaced();
-    upkeep.storeReplaced(snapshot);
+    background.storeReplaced(snapshot);
     links.replaced();
     duties.publication.storeReplaced();
     this.#onMembersChanged();

@@ -4,11 +4,11 @@ import { type AddressInfo, Socket } from "node:net";
 import { test } from "node:test";
 import { systemClock } from "@kvorum/http2";
 import { Logger } from "@kvorum/telemetry";
-import { DiscoveryClientOptions, withoutCredentials } from "./discovery-client.ts";
+import { DiscoveryClient, withoutCredentials } from "./discovery-client.ts";
 
 const log = Logger.create({ level: "fatal", format: "json", sinks: [], clock: systemClock });
 
-test("DiscoveryClientOptions enables TCP keep-alive on a long-poll connection", async (t) => {
+test("DiscoveryClient enables TCP keep-alive on a long-poll connection", async (t) => {
   const keepAlive = t.mock.method(Socket.prototype, "setKeepAlive");
   let keepAliveCallsCount = -1;
   const server = createServer((_request, response) => {
@@ -18,9 +18,7 @@ test("DiscoveryClientOptions enables TCP keep-alive on a long-poll connection", 
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   try {
     const { port } = server.address() as AddressInfo;
-    await new DiscoveryClientOptions({ proxy: "", log }).wait(
-      `http://127.0.0.1:${port}/token?wait=true`,
-    );
+    await new DiscoveryClient({ proxy: "", log }).wait(`http://127.0.0.1:${port}/token?wait=true`);
     assert.equal(keepAliveCallsCount, 1);
     assert.deepEqual(keepAlive.mock.calls[0]!.arguments, [true, 30_000]);
   } finally {
@@ -29,7 +27,7 @@ test("DiscoveryClientOptions enables TCP keep-alive on a long-poll connection", 
   }
 });
 
-test("DiscoveryClientOptions retries 5xx responses like connection errors", async () => {
+test("DiscoveryClient retries 5xx responses like connection errors", async () => {
   const statuses = [503, 412, 504];
   const server = createServer((_request, response) => {
     response.statusCode = statuses.shift()!;
@@ -40,7 +38,7 @@ test("DiscoveryClientOptions retries 5xx responses like connection errors", asyn
     const { port } = server.address() as AddressInfo;
     const pausesMs: number[] = [];
     const pause = async (durationMs: number): Promise<void> => void pausesMs.push(durationMs);
-    const asking = new DiscoveryClientOptions({ proxy: "", log, pause });
+    const asking = new DiscoveryClient({ proxy: "", log, pause });
     const reply = await asking.send("PUT", `http://127.0.0.1:${port}/token/1`, { value: "a" });
     assert.deepEqual(reply, { status: 412, text: "something", index: 0, isRepeated: true });
     await asking.wait(`http://127.0.0.1:${port}/token?wait=true`);
@@ -62,7 +60,7 @@ test("the service and the proxy each receive the credentials from their own URL"
     const { port } = proxy.address() as AddressInfo;
     const basic = (pair: string): string => `Basic ${Buffer.from(pair).toString("base64")}`;
     const { url, authorization } = withoutCredentials("http://ann:a%40b%@service.test/token");
-    const asking = new DiscoveryClientOptions({
+    const asking = new DiscoveryClient({
       proxy: `http://bob@127.0.0.1:${port}`,
       authorization,
       log,

@@ -39,7 +39,7 @@ export function withoutCredentials(text: string): {
   return { url: url.href, authorization: `Basic ${pair}` };
 }
 
-export class DiscoveryClientOptions {
+export class DiscoveryClient {
   readonly #client: HttpClient;
   readonly #headers: { readonly [name: string]: string };
   readonly #log: Logger;

@@ -13,7 +13,7 @@ import { withoutUrlPasswords } from "@kvorum/base";
 import type { DiscoveredCluster, ServerConfig } from "@kvorum/server";
 import { newBootstrap } from "@kvorum/server";
 import type { Logger } from "@kvorum/telemetry";
-import { DiscoveryClientOptions, withoutCredentials } from "./discovery-client.ts";
+import { DiscoveryClient, withoutCredentials } from "./discovery-client.ts";
 
 type Config = Pick<ServerConfig, "name" | "initialAdvertisePeerUrls" | "discovery">;
 
@@ -84,7 +84,7 @@ interface InitialMembers {
 class UrlDiscovery {
   readonly #log: Logger;
   readonly #token: string;
-  readonly #asking: DiscoveryClientOptions;
+  readonly #asking: DiscoveryClient;
   readonly #url: string;
   readonly #id: string;
   readonly #ownUrls: string;
@@ -96,7 +96,7 @@ class UrlDiscovery {
     this.#token = url;
     const { url: service, authorization } = withoutCredentials(url);
     this.#url = apiUrl(service);
-    this.#asking = new DiscoveryClientOptions({ proxy: httpProxy, authorization, log });
+    this.#asking = new DiscoveryClient({ proxy: httpProxy, authorization, log });
     this.#ownUrls = config.initialAdvertisePeerUrls
       .map(({ text }) => `${config.name}=${text}`)
       .sort()

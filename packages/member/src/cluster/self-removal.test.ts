@@ -15,15 +15,15 @@ test("a removed member exits once, after the first requested delay, and not afte
       logger: log,
       removed: (error) => reported.push(error),
     });
-  const departure = create();
-  departure.leave(1000);
-  departure.leave(0);
+  const selfRemoval = create();
+  selfRemoval.leave(1000);
+  selfRemoval.leave(0);
   time.advance(999);
   assert.equal(reported.length, 0);
   time.advance(1);
   assert.ok(reported[0] instanceof MemberRemoved);
   assert.equal(lines.length, 1);
-  departure.leave(0);
+  selfRemoval.leave(0);
 
   const stopped = create();
   stopped.leave(10);

@@ -17,12 +17,12 @@ export interface PeerReceiverParts {
   readonly appends: AppendStatistics;
   readonly notices: CommitNotices;
   readonly backlog: StoreBacklog;
-  readonly departure: { leave(delayMs: number): void };
+  readonly selfRemoval: { leave(delayMs: number): void };
   readonly peerDown: (id: bigint) => void;
 }
 
 export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
-  const { store, loop, incoming, outgoing, appends, notices, backlog, departure } = parts;
+  const { store, loop, incoming, outgoing, appends, notices, backlog, selfRemoval } = parts;
   return {
     receive: (messages) => {
       appends.countReceived(messages);
@@ -38,6 +38,6 @@ export function createPeerReceiver(parts: PeerReceiverParts): PeerReceiver {
     reportDown: parts.peerDown,
     reportSnapshot: (id, outcome) => outgoing.ended(id, outcome),
     // A peer rejected this member because it was removed from the cluster.
-    removedFromCluster: () => departure.leave(0),
+    removedFromCluster: () => selfRemoval.leave(0),
   };
 }
