@@ -71,6 +71,7 @@ for (const [page, expected] of [
     "docs/plain-api.md",
     /\nhello\{"revision":3,.*"changes":\[\{"type":"put","key":"app\/greeting","value":"hi"/s,
   ],
+  ["docs/v2.md", /"action":"get".*\nhello\n\/message\nhello\n/s],
   ["docs/proxies.md", /^OK\ngreeting\nhello\ngreeting\nhello\n$/],
   [
     "docs/service-discovery.md",
