@@ -1,7 +1,7 @@
 #!/bin/sh
 # Elects one of several candidates:
 #   election.sh URL NAME TTL CANDIDATE COMMAND [ARGS]
-# runs the command as the leader, and ends it when the leadership is lost. Who leads now:
+# runs the command as the leader, and stops it if leadership is lost. To see the current leader:
 #   curl URL/v2/keys/elections/NAME
 set -eu
 url=$1/v2/keys/elections/$2 ttl=$3 candidate=$4

@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs a command while holding a lock in the v2 API:
 #   lock.sh URL NAME TTL COMMAND [ARGS]
-# The first who creates the key has the lock. A holder that dies loses it after TTL seconds.
+# The client that creates the key holds the lock. If it dies, the lock expires after TTL seconds.
 set -eu
 url=$1/v2/keys/locks/$2 ttl=$3
 shift 3
@@ -11,7 +11,7 @@ while :; do
   answer=$(curl -s -X PUT "$url?prevExist=false" -d value="$token" -d ttl="$ttl") || true
   case $answer in
     *'"action":"create"'*) break ;;
-    # Somebody has it: the answer names the index, and the next change comes after it.
+    # The lock is held. Wait for the first change after the index in the response.
     *'"errorCode":105'*) index=${answer##*:} ;;
     *) sleep 1; continue ;;
   esac

@@ -1,8 +1,8 @@
 #!/bin/sh
-# Runs a command when it is its turn, first come, first served:
+# Runs a command while holding a lock that is granted in FIFO order:
 #   ordered-lock.sh URL NAME TTL COMMAND [ARGS]
-# Everybody puts a key into the directory; in-order keys are named by their arrival. The first has
-# the lock, and each of the others waits for the one before it.
+# Each client creates an in-order key in the directory. The client with the first key holds the
+# lock, and every other client waits for its predecessor.
 set -eu
 base=$1/v2/keys directory=/queues/$2 ttl=$3
 shift 3

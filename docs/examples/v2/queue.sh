@@ -1,8 +1,8 @@
 #!/bin/sh
 # A queue of jobs in the v2 API:
 #   queue.sh URL NAME put JOB      appends a job
-#   queue.sh URL NAME take         takes the oldest and prints it; waits while there is none
-# Of all who try to take a job, the one whose deletion succeeds has it.
+#   queue.sh URL NAME take         removes and prints the oldest job; waits if the queue is empty
+# If several clients try to take a job, the one whose delete succeeds gets it.
 set -eu
 base=$1/v2/keys directory=/jobs/$2
 

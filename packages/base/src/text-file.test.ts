@@ -13,14 +13,14 @@ function utf16(content: string, isBigEndian: boolean): Uint8Array {
 
 const saved: readonly (readonly [string, Uint8Array])[] = [
   ["UTF-8", utf8ToBytes(text)],
-  ["UTF-8 with a mark", utf8ToBytes(`\ufeff${text}`)],
-  ["UTF-8 with line ends of Windows", utf8ToBytes(text.replaceAll("\n", "\r\n"))],
-  ["UTF-8 with line ends of old Macs", utf8ToBytes(text.replaceAll("\n", "\r"))],
+  ["UTF-8 with a BOM", utf8ToBytes(`\ufeff${text}`)],
+  ["UTF-8 with CRLF line endings", utf8ToBytes(text.replaceAll("\n", "\r\n"))],
+  ["UTF-8 with CR line endings", utf8ToBytes(text.replaceAll("\n", "\r"))],
   ["UTF-16", utf16(`\ufeff${text}`, false)],
-  ["UTF-16 of Windows", utf16(`\ufeff${text.replaceAll("\n", "\r\n")}`, false)],
-  ["UTF-16, big end first", utf16(`\ufeff${text}`, true)],
-  ["UTF-16 without a mark", utf16(text, false)],
-  ["UTF-16 without a mark, big end first", utf16(text, true)],
+  ["UTF-16 with CRLF line endings", utf16(`\ufeff${text.replaceAll("\n", "\r\n")}`, false)],
+  ["UTF-16BE", utf16(`\ufeff${text}`, true)],
+  ["UTF-16 without a BOM", utf16(text, false)],
+  ["UTF-16BE without a BOM", utf16(text, true)],
 ];
 
 for (const [title, bytes] of saved) {

@@ -1,4 +1,4 @@
-/** From what a program says about its cluster to a client of it. */
+/** Creates a client from the application's connection options. */
 
 import {
   Client,
@@ -41,8 +41,9 @@ export function createClient(options: EtcdOptions): Client {
 }
 
 /**
- * Speaks TLS with each endpoint whose scheme asks for it. `tls` asks for it too: then `http://` means
- * no TLS only beside an `https://` endpoint, so that no password ever leaves in the clear unasked.
+ * Uses TLS for each endpoint whose scheme requires it. If `tls` is set, `http://` endpoints use TLS
+ * too, unless the list also has an `https://` endpoint. This avoids sending a password in plaintext
+ * by accident.
  */
 function connector(options: EtcdOptions, endpoints: readonly string[]): Connect {
   const { tls, keepAliveMs, connectTimeoutMs } = options;
@@ -53,7 +54,7 @@ function connector(options: EtcdOptions, endpoints: readonly string[]): Connect 
   };
   const plain = grpcConnector({ ...common, tls: null });
   const readTls = (): TlsOptions => pemOptions(tls ?? {});
-  // Tells of a slip at once.
+  // Reports invalid TLS options immediately.
   readTls();
   const secure = renewingConnector(readTls, common);
   const isAnySecure = endpoints.some((text) => /^(https|unixs):/i.test(text.trim()));

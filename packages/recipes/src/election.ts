@@ -74,7 +74,7 @@ export async function proclaim(
   return response.header;
 }
 
-/** Gives up leadership. Does nothing if it was already lost. */
+/** Resigns leadership. Does nothing if it was already lost. */
 export async function resign(
   calls: RecipeCalls,
   { key, rev }: Pick<v3electionpb.LeaderKey, "key" | "rev">,

@@ -17,7 +17,7 @@ runner.test("before the first test there is no server", () => {
   assert.throws(() => early.client, /until tests start/);
 });
 
-runner.test("it goes on while the timers of a test stand still", async (t) => {
+runner.test("the server keeps running while a test's timers are frozen", async (t) => {
   t.mock.timers.enable();
   t.mock.method(globalThis, "queueMicrotask", () => {});
   const { client, server } = etcd;

@@ -172,7 +172,7 @@ function withoutAliases(members: readonly MemberEvidence[]): MemberEvidence[] {
   return [...new Map(members.map((member) => [key(member), member])).values()];
 }
 
-/** Waits for the window, and samples the writes meanwhile. */
+/** Samples the writes until the window has elapsed. */
 async function observe(
   session: Session,
   probe: MemberProbe | undefined,

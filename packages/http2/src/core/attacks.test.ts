@@ -237,8 +237,8 @@ for (const [name, trigger] of [
   ],
   ["PRIORITY of wrong length", frame(PRIORITY, 0, 1, new Uint8Array(4))],
   ["PRIORITY on itself", frame(PRIORITY, 0, 1, hex("00000001 00"))],
-  ["HEADERS after the end", headers(1, grpcFields(HANG), END_HEADERS | END_STREAM)],
-  ["DATA after the end", frame(DATA, END_STREAM, 1, ascii("x"))],
+  ["HEADERS after END_STREAM", headers(1, grpcFields(HANG), END_HEADERS | END_STREAM)],
+  ["DATA after END_STREAM", frame(DATA, END_STREAM, 1, ascii("x"))],
 ] as const) {
   test(`made you reset: ${name} on a running call closes the connection`, () => {
     const { routes, calls } = hangingRoutes();

@@ -417,7 +417,7 @@ const rejections: readonly Refusal[] = [
     expected: /its membership cannot be read.*0000000000000002\.snap/,
   },
   {
-    what: "bytes that are no request",
+    what: "bytes that are not a valid request",
     data: { entries: [{ ...empty, Data: Uint8Array.of(255, 255) }], consistentIndex: 1 },
     expected: /entry 1: /,
   },

@@ -33,7 +33,7 @@ class WatchStream {
   #isFull = false;
   /** Watchers whose creation has not been reported yet. Creations are reported in request order. */
   readonly #creating: ProxyWatcher[] = [];
-  /** Watchers that must report progress before the client's progress request can be answered. */
+  /** Watchers that must report progress before the client's progress request gets a response. */
   #asked: Set<ProxyWatcher> | null = null;
   /** The header with the lowest revision that those watchers have reported. */
   #askedHeader: Header | null = null;

@@ -19,7 +19,7 @@ const searches: readonly { readonly name: string; readonly bounds: Bounds }[] = 
   { name: "a proposal and a crash", bounds: { ...base, maxTerm: 2, proposals: 1, crashes: 1 } },
   { name: "elections with pre-votes", bounds: { ...base, maxTerm: 2, preVote: true } },
   {
-    name: "two members, storage in its own time, and a crash",
+    name: "two members, asynchronous storage, and a crash",
     bounds: { ...base, membersCount: 2, maxTerm: 2, isAsync: true, crashes: 1 },
   },
 ];
@@ -30,7 +30,7 @@ const deepSearches: typeof searches = [
   { name: "two terms and a proposal", bounds: { ...base, proposals: 1 } },
   { name: "two proposals", bounds: { ...base, maxTerm: 2, proposals: 2 } },
   {
-    name: "every guard of leadership, with a heartbeat",
+    name: "all leadership guards, with a heartbeat",
     bounds: { ...base, maxTerm: 2, preVote: true, checkQuorum: true, heartbeats: 1 },
   },
 ];

@@ -91,10 +91,10 @@ test("ClientListener reads a limited number of first requests per iteration, and
 });
 
 for (const [title, goOn, respondedCount] of [
-  ["are answered though their clients say no more", ({ time }) => time.advance(0), 40],
-  ["are cut by a stop", ({ listener }) => void listener.close(), 16],
+  ["get a response after their clients half-close", ({ time }) => time.advance(0), 40],
+  ["are dropped on shutdown", ({ listener }) => void listener.close(), 16],
 ] as const satisfies readonly (readonly [string, (site: Site) => void, number])[]) {
-  test(`first requests that wait ${title}`, async (t) => {
+  test(`queued first requests ${title}`, async (t) => {
     const site = await openSite(t, 60_000);
     const clients = await Promise.all(Array.from({ length: 40 }, site.open));
     const responses: string[] = [];

@@ -1,9 +1,9 @@
-/** A start that ends before anybody is served. */
+/** Startup failures that occur before any client is served. */
 
-/** As that of a Go program that panics. */
+/** The exit code of a Go program that panics. */
 export const PANIC_EXIT_CODE = 2;
 
-/** The start was refused; why has been logged. */
+/** Startup was rejected. The reason has already been logged. */
 export class StartRefused extends Error {
   override readonly name = "StartRefused";
   readonly exitCode: number;

@@ -1,14 +1,14 @@
-/** What this program calls itself, towards people and towards etcd's clients and peers. */
+/** The versions that this binary reports to users and to etcd clients and peers. */
 
 import { KVORUM_COMMIT, KVORUM_VERSION } from "@kvorum/base";
 
-/** The etcd release whose behaviour this is. */
+/** The etcd release whose behavior Kvorum implements. */
 export const ETCD_VERSION = "3.7.1";
 
 /** The commit of this build, as --version and the startup log report it. */
 export const GIT_SHA: string = KVORUM_COMMIT ?? "Not provided";
 
-/** The machine as Go names it, such as `amd64`. */
+/** Go's name for the CPU architecture, such as `amd64`. */
 export function goArchitecture(nodeArchitecture: string, endianness: "BE" | "LE"): string {
   switch (nodeArchitecture) {
     case "x64":
@@ -28,7 +28,7 @@ export function goArchitecture(nodeArchitecture: string, endianness: "BE" | "LE"
   }
 }
 
-/** Where etcd runs without being told that it may. */
+/** The architectures on which etcd runs without an explicit opt-in. */
 export const supportedArchitectures: readonly string[] = ["amd64", "arm64", "ppc64le", "s390x"];
 
 export interface Platform {
@@ -39,7 +39,7 @@ export interface Platform {
   readonly nodeVersion: string;
 }
 
-/** The four lines of --version, each ended. */
+/** The four lines of --version, each terminated by a newline. */
 export function versionText(platform: Platform): string {
   const operatingSystem =
     platform.operatingSystem === "win32" ? "windows" : platform.operatingSystem;

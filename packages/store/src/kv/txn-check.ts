@@ -1,9 +1,9 @@
 /**
- * What a transaction must satisfy before it is proposed, in etcd's order of checks
- * (docs/spec/api.md 3.7): number of operations, keys, each operation as if it stood alone, and no
+ * Validates a transaction before it is proposed, in etcd's order of checks
+ * (docs/spec/api.md 3.7): number of operations, keys, each individual operation, and no
  * key put twice or both put and deleted. None of it needs the state of the store.
  *
- * Also what a transaction tells without running: whether it only reads, and its quota cost.
+ * Also determines, without running a transaction, whether it is read-only and its quota cost.
  */
 
 import { bytesToLatin1 } from "@kvorum/base";
@@ -29,7 +29,7 @@ export function checkDeleteRange(request: etcdserverpb.DeleteRangeRequest): void
 }
 
 /**
- * @param options - `maxTxnOps`: operations on the way from the top to the deepest level.
+ * @param options - `maxTxnOps`: limit on the operations along any path of nested transactions.
  * @throws RequestError TooManyOps, EmptyKey, KeyNotFound (an operation without content),
  *   InvalidSortOption, ValueProvided, LeaseProvided, DuplicateKey.
  */
@@ -112,7 +112,7 @@ export function isReadOnlyTxn(request: TxnRequest): boolean {
   return request.success.every(isRange) && request.failure.every(isRange);
 }
 
-/** A read-only transaction whose ranges are all serializable: local state may answer it. */
+/** A read-only transaction whose ranges are all serializable: it can be served locally. */
 export function isSerializableTxn(request: TxnRequest): boolean {
   return request.success.every(isSerializable) && request.failure.every(isSerializable);
 }

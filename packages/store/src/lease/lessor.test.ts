@@ -149,7 +149,7 @@ test("packedKeysOf() returns the keys as of its first step, despite changes betw
     const turnover = random.below(4);
     for (; step.done !== true; step = steps.next()) {
       for (let k = 0; k < turnover; k++) change();
-      // Occasionally detach all keys in one go; later steps attach new ones.
+      // Occasionally detach all keys together; later steps attach new ones.
       if (random.below(50) === 0) for (const key of f.lessor.keysOf(1n)) f.lessor.detach(1n, key);
     }
     const keys: string[] = [];

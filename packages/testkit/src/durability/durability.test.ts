@@ -68,7 +68,7 @@ const broken: [string, RegExp, (one: ReturnType<typeof story>) => void][] = [
       ),
   ],
   [
-    "a doubled revision",
+    "a duplicate revision",
     /where 11 is due/,
     (one) => one.ledger.verify([...one.history.slice(0, 9), ...one.history.slice(8)], 51),
   ],
@@ -91,7 +91,7 @@ const broken: [string, RegExp, (one: ReturnType<typeof story>) => void][] = [
     },
   ],
   [
-    "something seen and gone",
+    "an observed write that disappeared",
     /before the crash/,
     (one) => {
       one.ledger.saw({ revision: 20, key: "key/never", value: "5:0 " });

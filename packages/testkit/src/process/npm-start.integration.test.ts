@@ -31,7 +31,7 @@ async function isListening(port: number): Promise<boolean> {
 for (const { name, launcher, signal } of [
   { name: "SIGTERM", launcher: [], signal: "SIGTERM" },
   // npm itself does not forward signals.
-  { name: "the end of its parent", launcher: ["sh", "-c", '"$0" "$@" & wait'], signal: "SIGKILL" },
+  { name: "the exit of its parent", launcher: ["sh", "-c", '"$0" "$@" & wait'], signal: "SIGKILL" },
 ] as const) {
   test(`npm start stops its member on ${name}`, { skip }, async () => {
     using directory = TemporaryDirectory.create({ name: "start" });

@@ -103,7 +103,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "two requests are told the same revision",
+    name: "two requests return the same revision",
     kinds: ["revision reused"],
     apply: (history, random) => {
       const writers = history.operations.filter(didWrite);
@@ -115,7 +115,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "a later write is told the lower revision",
+    name: "a later write returns a lower revision",
     kinds: ["order"],
     apply: (history) => {
       const writers = history.operations.filter(didWrite);
@@ -167,7 +167,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "a serializable read counts wrong",
+    name: "a serializable read returns a wrong count",
     kinds: ["wrong answer"],
     apply: (history) =>
       change(
@@ -181,7 +181,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       ),
   },
   {
-    name: "a read of the past forgets a key",
+    name: "a historical read omits a key",
     kinds: ["wrong answer"],
     apply: (history) =>
       change(
@@ -195,7 +195,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       ),
   },
   {
-    name: "a page says that there is no more",
+    name: "a page wrongly reports that it is the last",
     kinds: ["wrong answer"],
     apply: (history) =>
       change(
@@ -209,7 +209,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       ),
   },
   {
-    name: "a put answers a wrong previous value",
+    name: "a put returns a wrong previous value",
     kinds: ["wrong answer"],
     apply: (history) =>
       change(
@@ -224,7 +224,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       ),
   },
   {
-    name: "a transaction answers the other branch",
+    name: "a transaction reports the wrong branch",
     kinds: ["wrong answer"],
     apply: (history) =>
       change(
@@ -238,7 +238,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       ),
   },
   {
-    name: "a deletion says that nothing was there",
+    name: "a delete wrongly reports that no key existed",
     kinds: ["wrong answer", "unexplained effect", "done twice"],
     apply: (history) =>
       // A deletion with an unknown outcome could explain the effect that this edit hides.
@@ -254,7 +254,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       ),
   },
   {
-    name: "a refused put has an effect",
+    name: "a rejected put has an effect",
     kinds: ["refused effect"],
     apply: (history) =>
       change(
@@ -289,7 +289,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "a put that got no answer happens twice",
+    name: "a put without a response is applied twice",
     kinds: ["done twice"],
     apply: (history) => {
       for (const kv of lastPuts(history).values()) {
@@ -327,7 +327,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "a key is written by nobody",
+    name: "a key is written without a request",
     kinds: ["unexplained effect"],
     apply: (history) => {
       appendRevision(history, {
@@ -342,12 +342,12 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "an acknowledged transaction is done by half",
+    name: "an acknowledged transaction is partially applied",
     kinds: ["wrong content"],
     apply: (history) => halveTxn(history, "done"),
   },
   {
-    name: "a transaction without an answer is done by half",
+    name: "a transaction without a response is partially applied",
     kinds: ["wrong content", "lease keys"],
     apply: (history) => halveTxn(history, "unknown"),
   },
@@ -373,7 +373,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "a read is refused as compacted without a compaction",
+    name: "a read is rejected as compacted without a compaction",
     kinds: ["refusal without reason"],
     apply: (history) =>
       change(
@@ -390,7 +390,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
       ),
   },
   {
-    name: "a read of a known revision is refused as future",
+    name: "a read of a known revision is rejected as a future revision",
     kinds: ["stale read"],
     apply: (history) => {
       const first = history.operations.find(didWrite);
@@ -426,7 +426,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
   },
   // Leases and locks.
   {
-    name: "an ended lease leaves a key behind",
+    name: "an expired or revoked lease leaves a key behind",
     kinds: ["lease keys"],
     apply: (history) => {
       const made = new Set(history.operations.filter(didWrite).map(revisionOf));
@@ -448,7 +448,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "a lease ends before its time",
+    name: "a lease expires early",
     kinds: ["lease early"],
     apply: (history) => {
       const gone = history.operations.find(
@@ -571,7 +571,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "two responses of a watch are exchanged",
+    name: "two responses of a watch are swapped",
     kinds: ["watch order"],
     apply: (history) => {
       for (const { segment, i } of places(history, hasEvents)) {
@@ -711,7 +711,7 @@ export const brokenPromises: readonly BrokenPromise[] = [
     },
   },
   {
-    name: "an event has a previous value that was not asked for",
+    name: "an event has a previous value that was not requested",
     kinds: ["watch previous"],
     apply: (history) => {
       const place = places(history, (p) => hasEvents(p) && !p.segment.request.prevKv)[0];
