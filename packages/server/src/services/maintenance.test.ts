@@ -7,6 +7,7 @@ import { GrpcStatus } from "@kvorum/proto";
 import { StorageError } from "@kvorum/storage";
 import { RecordedCall, ServedMemberAlone } from "../testing/served-member-alone.ts";
 import { registerMaintenance } from "./maintenance.ts";
+import { MAX_CONCURRENT_SNAPSHOTS } from "./snapshot-stream.ts";
 
 for (const method of ["Hash", "HashKV"]) {
   test(`${method} stops its job when the client cancels`, () => {
@@ -82,4 +83,47 @@ test("Snapshot yields to the event loop even without backpressure", async () => 
   }
   assert.equal(call.messages.length, sizeBytes / 32_768 + 1);
   assert.ok(most <= 16, `${most} messages in one turn`);
+});
+
+/** A member whose snapshots count how often they are closed. `start` calls Snapshot. */
+function snapshotFixture() {
+  const member = new ServedMemberAlone();
+  const state = { closedCount: 0 };
+  const database: Partial<StreamedDatabase> = {
+    sizeBytes: 1 << 20,
+    read: (_offset, length) => new Uint8Array(length),
+    close: () => void state.closedCount++,
+  };
+  member.exportDatabase = () => Promise.resolve(database as StreamedDatabase);
+  const start = (onSend: (call: RecordedCall) => void = () => {}): RecordedCall => {
+    const call = new RecordedCall(SNAPSHOT);
+    call.sendJoined = () => {
+      onSend(call);
+      return false;
+    };
+    (member.routes.find(SNAPSHOT)!.serverStreamHandler as ServerStreamHandler)(NOTHING, call);
+    return call;
+  };
+  return { state, start };
+}
+
+test("Snapshot rejects calls above the concurrency limit until one finishes", async () => {
+  const { start } = snapshotFixture();
+  const stalled = Array.from({ length: MAX_CONCURRENT_SNAPSHOTS }, () => start());
+  await settled();
+  assert.ok(stalled.every((call) => call.isOpen));
+  assert.equal(start().errorText, "etcdserver: too many requests");
+  stalled[0]!.cancel();
+  await settled();
+  assert.deepEqual([start().isOpen, start().isOpen], [true, false]);
+});
+
+test("Snapshot closes the export if the call closes during a send", async () => {
+  const { state, start } = snapshotFixture();
+  start((call) => {
+    call.status = GrpcStatus.Canceled;
+    call.cancel();
+  });
+  await settled();
+  assert.equal(state.closedCount, 1);
 });

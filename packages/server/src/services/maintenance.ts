@@ -5,7 +5,7 @@ import { etcdserverpb, RequestError } from "@kvorum/proto";
 import { RequestField } from "@kvorum/store";
 import type { HealthState } from "./health.ts";
 import type { ServedMember } from "./served-member.ts";
-import { sendSnapshot } from "./snapshot-stream.ts";
+import { snapshotSender } from "./snapshot-stream.ts";
 import {
   failCall,
   failStream,
@@ -150,6 +150,7 @@ export function registerMaintenance(
     },
   );
 
+  const sendSnapshot = snapshotSender(member);
   routes.serverStream(`${service}/Snapshot`, (bytes, call) => {
     try {
       const rejection = gateError(member, call, learnerStreamGate);
@@ -157,7 +158,7 @@ export function registerMaintenance(
       etcdserverpb.decodeSnapshotRequest(bytes);
       onceKnownStream(member, call, bytes, () => {
         member.callers.admin(call);
-        sendSnapshot(member, call);
+        sendSnapshot(call);
       });
     } catch (error) {
       failStream(member, call, error);

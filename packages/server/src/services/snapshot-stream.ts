@@ -17,15 +17,33 @@ const SLICE_BYTES = 8 * BLOB_BYTES;
 const REMAINING_BYTES = 0x10;
 const BLOB = 0x1a;
 
-/** Streams the database in chunks, followed by its SHA-256 as a separate blob. */
-export function sendSnapshot(member: ServedMember, call: StreamCall): void {
-  sendDatabase(member, call).catch((error: unknown) => {
-    if (error instanceof StorageError && isExportFile(error.path)) {
-      // Only the temporary file failed, for example on a full disk. The member keeps serving.
-      member.logger.error("failed to write a snapshot for a client", { error: error.message });
-      call.fail(GrpcStatus.Unknown, `etcdserver: failed to write the snapshot: ${error.message}`);
-    } else failStream(member, call, error);
-  });
+/**
+ * Concurrent snapshots per member. Each holds about 2 MB of buffers and one of LMDB's reader slots,
+ * and the member stops if a read finds no free slot.
+ */
+export const MAX_CONCURRENT_SNAPSHOTS = 64;
+
+/** Returns a function that streams the database in chunks, followed by its SHA-256 as a separate blob. */
+export function snapshotSender(member: ServedMember): (call: StreamCall) => void {
+  let activeCount = 0;
+  return (call) => {
+    if (activeCount >= MAX_CONCURRENT_SNAPSHOTS) {
+      failStream(member, call, new RequestError("TooManyRequests"));
+      return;
+    }
+    activeCount++;
+    sendDatabase(member, call)
+      .finally(() => activeCount--)
+      .catch((error: unknown) => failSnapshot(member, call, error));
+  };
+}
+
+function failSnapshot(member: ServedMember, call: StreamCall, error: unknown): void {
+  if (error instanceof StorageError && isExportFile(error.path)) {
+    // Only the temporary file failed, for example on a full disk. The member keeps serving.
+    member.logger.error("failed to write a snapshot for a client", { error: error.message });
+    call.fail(GrpcStatus.Unknown, `etcdserver: failed to write the snapshot: ${error.message}`);
+  } else failStream(member, call, error);
 }
 
 async function sendDatabase(member: ServedMember, call: StreamCall): Promise<void> {
@@ -61,7 +79,10 @@ async function sendDatabase(member: ServedMember, call: StreamCall): Promise<voi
       const body = buffer.subarray(BLOB_BYTES - length);
       digest.update(database.read(offset, length, body));
       offset += length;
-      if (!call.sendJoined(fieldsBeforeBlob(sizeBytes - offset, length), body)) await drained();
+      const hasCapacity = call.sendJoined(fieldsBeforeBlob(sizeBytes - offset, length), body);
+      // A call that closed during the send never drains.
+      if (!call.isOpen) return;
+      if (!hasCapacity) await drained();
       else if (offset % SLICE_BYTES === 0) {
         await new Promise<void>((resolve) => systemTimers.soon(resolve));
       }
