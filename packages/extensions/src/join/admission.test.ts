@@ -23,6 +23,8 @@ class FakeCluster {
   /** Each change, with its time in seconds. */
   readonly changes: string[] = [];
   isDown: (name: string) => boolean = () => false;
+  /** The member that responds at its client URL even if its peer URL is down. */
+  firewalled = "";
   /** Called after each change. It can throw to simulate a lost response or a crash. */
   afterChange = (): void => {};
 
@@ -30,7 +32,11 @@ class FakeCluster {
     const ignore = (): void => {};
     const host = {
       config: { name, initialAdvertisePeerUrls: [{ text: url }] },
-      flags: { "join-replace": replaces, "join-replace-after": 60_000 },
+      flags: {
+        join: ["a", "c"].map((member) => ({ text: `http://${member}:2379` })),
+        "join-replace": replaces,
+        "join-replace-after": 60_000,
+      },
       log: { info: ignore, warn: ignore },
       clock: { monotonicMs: () => this.nowMs },
       timers: {
@@ -49,8 +55,13 @@ class FakeCluster {
         },
       },
     };
-    const call = async ({ path }: { path: string }, request: Partial<Member>) => {
-      if (path.endsWith("List")) return { header: { clusterId: 1n }, members: this.members };
+    const call = async ({ path }: { path: string }, request: Partial<Member>, urls?: string[]) => {
+      if (path.endsWith("List")) {
+        const responder = this.members.find(
+          ({ name, clientURLs }) => name === this.firewalled && urls?.includes(clientURLs[0]!),
+        );
+        return { header: { clusterId: 1n, memberId: responder?.ID }, members: this.members };
+      }
       if (path.endsWith("Remove")) {
         this.members = this.members.filter(({ ID }) => ID !== request.ID);
       } else {
@@ -116,6 +127,14 @@ test("a member can be replaced under its old name and URL, or by its ID", async 
 test("a member that responds within the 60 s is not removed", async () => {
   const cluster = new FakeCluster();
   cluster.isDown = (name) => name === "c" && cluster.nowMs < 59_000;
+  await assert.rejects(cluster.join({ replaces: "c" }), /member c \(c\) is running/);
+  assert.deepEqual(cluster.changes, []);
+});
+
+test("a member that responds only at a --join URL is not removed", async () => {
+  const cluster = new FakeCluster();
+  cluster.isDown = (name) => name === "c";
+  cluster.firewalled = "c";
   await assert.rejects(cluster.join({ replaces: "c" }), /member c \(c\) is running/);
   assert.deepEqual(cluster.changes, []);
 });

@@ -122,11 +122,7 @@ export class Admission {
     const { clock, flags, log } = this.#host;
     const probedMs = clock.monotonicMs();
     const failures = await this.#probe(membership);
-    if (!failures.has(target)) {
-      throw new JoinError(
-        `member ${describe(target)} is running; stop it first, or start without --join-replace`,
-      );
-    }
+    if (!failures.has(target)) throw runningError(target);
     // Unless a majority responds, the silence may be a fault of this host's network or certificates.
     requireMajority(membership, failures);
     const sinceMs = silence?.sinceMs ?? probedMs;
@@ -137,8 +133,20 @@ export class Admission {
         `member ${describe(target)} will be removed once it has been unresponsive for ${requiredMs / 1000}s`,
       );
     }
+    if (await this.#servesClients(target)) throw runningError(target);
     await this.#api.call(cluster.memberRemove, { ID: target.ID });
     log.warn("removed the replaced member", { member: describe(target) });
+  }
+
+  /**
+   * A firewall may hide only the peer port of a healthy member from this host. Calls carry the
+   * credentials, so this tries only the `--join` URLs, starting with those of the member.
+   */
+  async #servesClients({ ID, clientURLs }: Member): Promise<boolean> {
+    const urls = this.#host.flags.join.map(({ text }) => text);
+    const preferred = urls.filter((url) => clientURLs.includes(url));
+    const { header } = await this.#api.call(cluster.memberList, {}, preferred);
+    return header?.memberId === ID;
   }
 
   async #add(membership: Membership): Promise<void> {
@@ -179,6 +187,12 @@ export class Admission {
     }
     return failures;
   }
+}
+
+function runningError(member: Member): JoinError {
+  return new JoinError(
+    `member ${describe(member)} is running; stop it first, or start without --join-replace`,
+  );
 }
 
 /** @throws TransientError */
