@@ -54,7 +54,7 @@ async function connect(calls: Calls, member: pb.Member) {
   calls.throwIfCanceled();
   const metadata = await credentialsOf(calls);
   const failures: string[] = [];
-  for (const url of member.clientURLs) {
+  for (const url of urlsFor(member.clientURLs, metadata)) {
     let channel: Channel | null = null;
     try {
       const endpoint = parseEndpoint(url);
@@ -72,6 +72,12 @@ async function connect(calls: Calls, member: pb.Member) {
     channel?.close();
   }
   throw new Problem("MemberUnreachable", failures.join("; ") || "the member has no client URL yet");
+}
+
+/** A token is never sent in plaintext to a member that offers TLS, even if TLS fails. */
+export function urlsFor(urls: readonly string[], metadata: CallMetadata): readonly string[] {
+  const secure = urls.filter((url) => /^(https|unixs):/i.test(url));
+  return metadata.length > 0 && secure.length > 0 ? secure : urls;
 }
 
 /** A caller's certificate cannot be passed on. The other member then sees this member's certificate. */
