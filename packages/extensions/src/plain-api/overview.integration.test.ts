@@ -1,5 +1,8 @@
 import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { TemporaryDirectory } from "@kvorum/testkit";
 import { basic, type PlainClient, startWithApi } from "../testing/plain-client.ts";
 import { enableAuth } from "../testing/test-member.ts";
 
@@ -89,4 +92,26 @@ test("lock queues list holders and waiters in order, within the caller's permiss
   await enableAuth(etcd);
   const own = await allPages(api, "GET /lock-queues?limit=2", "queues", basic("alice", "secret"));
   assert.deepEqual(own, queues.slice(0, 3));
+});
+
+test("lease details and lock queues reject a JWT that predates a password change", async (t) => {
+  const directory = TemporaryDirectory.create({ name: "plain-api-jwt" });
+  t.after(() => directory.remove());
+  const key = join(directory.path, "key");
+  writeFileSync(key, "k".repeat(32));
+  const flags = [`--auth-token=jwt,sign-method=HS256,priv-key=${key}`];
+  const { api, etcd } = await startWithApi(t, { flags });
+  await enableAuth(etcd);
+  const login = await api.send("POST /login", { body: { user: "alice", password: "secret" } });
+  const headers = { authorization: `Bearer ${login.json.token}` };
+  const statuses = () =>
+    Promise.all(
+      ["GET /lock-queues", "GET /leases?details=true"].map(
+        async (line) => (await api.send(line, { headers })).status,
+      ),
+    );
+  assert.deepEqual(await statuses(), [200, 200]);
+  const change = { body: { name: "alice", password: "new" }, headers: basic("root", "pw") };
+  assert.equal((await api.send("POST /rpc/auth/user/changepw", change)).status, 200);
+  assert.deepEqual(await statuses(), [401, 401]);
 });

@@ -8,7 +8,7 @@ import { isWaiter } from "@kvorum/recipes";
 import { MAX_SAMPLE_ITEMS } from "../limits.ts";
 import type { Calls } from "./calls.ts";
 import { ALL_KEYS, contains } from "./ranges.ts";
-import { linearize, permittedParts } from "./read-view.ts";
+import { linearize, openView, permittedParts } from "./read-view.ts";
 
 /** Keys that a scan visits between yield points. */
 const STEP_KEYS = 256;
@@ -126,6 +126,8 @@ export async function findQueues<Participant>(
 async function readPermission(calls: Calls): Promise<((key: string) => boolean) | null> {
   await linearize(calls);
   const readable = await permittedParts(calls, ALL_KEYS);
+  // Only a Range call rejects a JWT that predates a password change, and reaches the audit log.
+  await openView(calls, readable, { stale: true });
   if (readable[0] === ALL_KEYS) return null;
   return (key) => readable.some((interval) => contains(interval, bytesOf(key)));
 }
