@@ -1,10 +1,17 @@
 /** What the owner of an instance declares about it. */
 
+import { utf8ToBytes } from "@kvorum/base";
 import { checkAddress, formatAddress } from "./address.ts";
 import { type Check, type CheckInput, isAgentCheck, parseCheck } from "./check.ts";
-import { checkName, checkText, Fields, isObject } from "./fields.ts";
-import { DEFAULT_DEREGISTER_AFTER_MS, MAX_CHECKS, MAX_TAGS, MAX_WEIGHT } from "./limits.ts";
-import type { Listing } from "./listing.ts";
+import { checkName, checkText, Fields, invalid, isObject } from "./fields.ts";
+import {
+  DEFAULT_DEREGISTER_AFTER_MS,
+  MAX_CHECKS,
+  MAX_TAGS,
+  MAX_VALUE_BYTES,
+  MAX_WEIGHT,
+} from "./limits.ts";
+import { encodeListing, type Listing } from "./listing.ts";
 
 /** Marks an instance or a node as taken out of service on purpose. */
 export interface Drain {
@@ -52,10 +59,15 @@ export function parseDefinition(input: unknown, isCheckedByAgent = false): Defin
 export function decodeDefinition(text: string): Definition {
   const fields = new Fields(JSON.parse(text), "");
   const drain = fields.get("drain");
-  return {
+  const definition = {
     ...readFields(fields, false, fields.flag("isCheckedByAgent")),
     drain: drain === undefined ? null : readDrain(drain),
   };
+  // A checker that cannot read the listing that it wrote would write it again without end.
+  const longest = encodeListing({ ...listingOf(definition), weight: MAX_WEIGHT });
+  if (utf8ToBytes(longest).length > MAX_VALUE_BYTES)
+    throw invalid(`the listing would be larger than ${MAX_VALUE_BYTES} bytes`);
+  return definition;
 }
 
 function readFields(fields: Fields, isStrict: boolean, isCheckedByAgent: boolean) {

@@ -2,6 +2,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { formatAddress } from "./address.ts";
 import { decodeDefinition, listingOf, parseDefinition } from "./definition.ts";
+import { MAX_TEXT_LENGTH, MAX_VALUE_BYTES } from "./limits.ts";
 import { decodeListing, encodeListing } from "./listing.ts";
 
 test("listings of other frameworks are read", () => {
@@ -61,4 +62,12 @@ test("invalid checks are rejected with the path of the field", () => {
   ] as const;
   for (const [checks, message] of cases)
     assert.throws(() => parseDefinition({ address: "a:1", checks }), message);
+});
+
+test("a stored definition is unreadable if its listing would be", () => {
+  const tags = Array.from({ length: 127 }, () => "t".repeat(MAX_TEXT_LENGTH));
+  const encode = (last: string) => JSON.stringify({ address: "a:1", tags: [...tags, last] });
+  assert.equal(decodeDefinition(encode("")).tags.length, 128);
+  const largest = encode("t".repeat(MAX_VALUE_BYTES - encode("").length));
+  assert.throws(() => decodeDefinition(largest), /the listing would be larger/);
 });
