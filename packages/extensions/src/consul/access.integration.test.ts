@@ -76,6 +76,19 @@ test("lists show only what the caller may read", async (t) => {
   assert.match((await ok("GET status/leader")).json, /:\d+$/);
 });
 
+test("a blocking query that started without a token does not hide services after auth is disabled", async (t) => {
+  const { blocked, etcd, ok, url } = await startWithAuth(t);
+  const { index } = await ok("GET health/service/db");
+  const waiting = ok(`GET health/service/db?index=${index}`);
+  await blocked(1);
+  const root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
+  t.after(() => root.close());
+  await root.auth.disable();
+  await etcd.put("services/db/3", '{"address":"10.0.0.3:1"}');
+  assert.equal((await waiting).json.length, 3);
+  assert.equal((await ok("GET health/service/db")).json.length, 3);
+});
+
 test("writes need the caller's permission", async (t) => {
   const { ok, register, send } = await startWithAuth(t);
   await register({ Name: "web" }, alice);

@@ -40,21 +40,25 @@ export class CatalogReader {
 
   /** Lists are filtered instead of denied, because Spring's health indicator sends no token. */
   async open({ calls, isAnonymous }: ConsulRequest, stale: boolean): Promise<VisibleCatalog> {
-    if (!isAnonymous) return await VisibleCatalog.open(this.#follower, calls, { stale });
+    // Auth may have been disabled while a blocking query waited.
+    if (!isAnonymous || !this.#host.replica.isAuthEnabled)
+      return await VisibleCatalog.open(this.#follower, calls, { stale });
     await catchUp(this.#follower, calls, { stale });
     return VisibleCatalog.empty(this.view);
   }
 
   async read(request: ConsulRequest, query: CatalogQuery): Promise<Reply> {
     const name = request.query.get("dc") || this.view.layout.datacenter;
-    const key = JSON.stringify([name, request.calls.caller.identity ?? null, ...query.key]);
+    const { calls, isAnonymous } = request;
+    const key = JSON.stringify([name, calls.caller.identity ?? null, isAnonymous, ...query.key]);
     const { body, index } = await this.#blocking.run<Result & ResultVersion>(request, {
       read: async () => {
-        const { authRevision } = this.#host.replica;
+        // Read first, so that a result is never cached under a later auth state than its own.
+        const authTag = this.#authTag();
         const presenter = new Presenter(await this.open(request, request.query.isStale), name);
         const datacenter = this.#datacenter(name);
         if (datacenter === null) throw httpError(500, "No path to datacenter");
-        const version = this.#version(datacenter, query, authRevision);
+        const version = this.#version(datacenter, query, authTag);
         const render = () =>
           request.budget.withPageSlot(() =>
             this.#host.runSliced(query.render(presenter, datacenter.services)),
@@ -65,8 +69,7 @@ export class CatalogReader {
         this.#until(signal, () => {
           const datacenter = this.#datacenter(name);
           return (
-            datacenter === null ||
-            this.#version(datacenter, query, this.#host.replica.authRevision).tag !== tag
+            datacenter === null || this.#version(datacenter, query, this.#authTag()).tag !== tag
           );
         }),
     });
@@ -79,17 +82,18 @@ export class CatalogReader {
     return datacenter?.isAvailable ? datacenter : null;
   }
 
-  #version(
-    { services }: Datacenter,
-    { service }: CatalogQuery,
-    authRevision: number,
-  ): ResultVersion {
+  #authTag(): string {
+    const { authRevision, isAuthEnabled } = this.#host.replica;
+    return `${authRevision},${isAuthEnabled}`;
+  }
+
+  #version({ services }: Datacenter, { service }: CatalogQuery, authTag: string): ResultVersion {
     // A change of a node also changes the revision of each service on it.
     const revisions =
       service === undefined
         ? [services.revision, this.view.nodesRevision]
         : [services.revisionOf(service)];
-    const tag = [...revisions, authRevision, this.#host.replica.isAuthEnabled].join();
+    const tag = [...revisions, authTag].join();
     return { revision: Math.max(...revisions), tag };
   }
 
