@@ -1,10 +1,12 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { createServer as createHttp2Server } from "node:http2";
+import { readFileSync } from "node:fs";
+import { createServer as createHttp2Server, createSecureServer } from "node:http2";
 import { type AddressInfo, createServer, type LookupFunction, type Server } from "node:net";
 import { type TestContext, test } from "node:test";
 import { type NetworkCheck, parseDefinition } from "@kvorum/catalog";
 import { systemTimers } from "@kvorum/http2";
+import { OpensslCa, skipWithout, TemporaryDirectory } from "@kvorum/testkit";
 import { startTarget } from "../../testing/check-target.ts";
 import { startTestMember } from "../../testing/test-member.ts";
 import { probeNetwork } from "./network-probe.ts";
@@ -110,4 +112,38 @@ test("a gRPC probe passes only on SERVING", async (t) => {
     await probe(await listen(t, server), { type: "grpc" }),
     "critical: TARGET: NOT_SERVING",
   );
+});
+
+test("HTTPS and gRPC probes verify the certificate unless tlsSkipVerify is set", {
+  skip: skipWithout("openssl"),
+}, async (t) => {
+  const directory = TemporaryDirectory.create({ name: "probe-tls" });
+  t.after(() => directory.remove());
+  const { cert, key } = new OpensslCa(directory.path).issue({
+    name: "web",
+    commonName: "web",
+    alternativeNames: "DNS:web.test",
+  });
+  const options = { cert: readFileSync(cert), key: readFileSync(key), allowHTTP1: true };
+  const server = createSecureServer(options, (request, response) => {
+    request.resume();
+    if (request.method === "GET") return void response.end();
+    response.setHeader("content-type", "application/grpc");
+    response.addTrailers({ "grpc-status": "0" });
+    response.end(Buffer.from([0, 0, 0, 0, 2, 8, 1]));
+  });
+  const serverNames: unknown[] = [];
+  server.on("secureConnection", (socket) => serverNames.push(socket.servername));
+  const address = (await listen(t, server)).replace("127.0.0.1", "web.test");
+  for (const check of [
+    { type: "http", url: `https://${address}/` },
+    { type: "grpc", tls: true },
+  ]) {
+    assert.match(await probe(address, check), /^critical: .*certificate/);
+    const unverified = { ...check, tlsSkipVerify: true };
+    assert.match(await probe(address, unverified), /^passing/);
+    assert.equal(serverNames.at(-1), "web.test");
+    assert.match(await probe(address, { ...unverified, tlsServerName: "other.test" }), /^passing/);
+    assert.equal(serverNames.at(-1), "other.test");
+  }
 });
