@@ -48,14 +48,18 @@ export const clusterOf = (chain: UsableChain): string => chain.fulls[0].clusterI
 /**
  * Returns a chain that started after `chain` ended, with a lower revision or another cluster ID.
  * The cluster may have been emptied by accident, so `chain` may hold the only copy of its data.
+ * A cluster with only v2 keys stays at revision 1, so its indexes are compared instead.
  */
 export function resetAfter(
   chain: UsableChain,
   chains: readonly UsableChain[],
 ): UsableChain | undefined {
+  // A chain that never advanced may just have lost a race between two writers of a new cluster.
+  const isV2Only = chain.end.revision === 1 && chain.end.index > chain.fulls[0].chainStart.index;
   return chains.find((other) => {
     const start = other.fulls[0].chainStart;
     if (other === chain || start.timeMs < chain.end.timeMs) return false;
+    if (isV2Only && start.revision === 1 && start.index < chain.end.index) return true;
     return clusterOf(other) !== clusterOf(chain) || start.revision < chain.end.revision;
   });
 }

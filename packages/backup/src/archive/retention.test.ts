@@ -138,6 +138,25 @@ test("retention keeps the files of a snapshot whose manifest the listing omits",
   await sketch.archive.checkFull(full);
 });
 
+test("retention keeps the chain of an emptied v2-only cluster, but not one before a gap", async () => {
+  for (const isEmptied of [true, false]) {
+    const sketch = new SketchedArchive();
+    const writeV2 = () => {
+      sketch.index += 100;
+      sketch.segment(0, 6);
+      sketch.full();
+    };
+    const old = sketch.startChain();
+    writeV2();
+    const names = namesOf(sketch, old);
+    sketch.index = isEmptied ? 5 : sketch.index + 10;
+    sketch.startChain();
+    for (let i = 0; i < 8; i++) writeV2();
+    await clean(sketch, 12);
+    assert.deepEqual(namesOf(sketch, old), isEmptied ? names : []);
+  }
+});
+
 test("a refused delete is a warning", async () => {
   const sketch = everySixHours(2);
   sketch.destination.remove = () => Promise.reject(new Error("object is locked"));
