@@ -12,6 +12,7 @@ import {
   compareKeys,
   type PastReader,
   type Selection,
+  type Step,
   writeSteps,
 } from "./undelete-keys.ts";
 
@@ -147,13 +148,17 @@ async function undelete(
   // The values are read again instead of being held in memory.
   const conflicts: string[] = [];
   let written = 0;
+  const reverted = new Set(keys.revert);
+  // A key that was deleted after the plan was made has no mod revision to compare.
+  const isStale = ({ key, modRevision }: Step): boolean =>
+    modRevision === 0 ? reverted.has(bytesToText(key)) : modRevision > plannedRevision;
   session.progress.begin("writing keys", planned.size);
   for await (const { steps } of compareKeys(client, past.read, selection)) {
     const due = steps.filter(
       ({ key, action }) => action !== "unchanged" && planned.has(bytesToText(key)),
     );
-    const stale = due.filter(({ modRevision }) => modRevision > plannedRevision);
-    const current = due.filter(({ modRevision }) => modRevision <= plannedRevision);
+    const stale = due.filter(isStale);
+    const current = due.filter((step) => !isStale(step));
     const failed = [...stale, ...(await writeSteps(client, current))];
     conflicts.push(...failed.map(({ key }) => bytesToText(key)));
     written += due.length - failed.length;
