@@ -53,7 +53,7 @@ export class StateMaintenance implements Maintenance {
     const { disk, files, world } = this.#options;
     return files.run((stopping) => {
       const signal = unwanted === undefined ? stopping : AbortSignal.any([stopping, unwanted]);
-      return streamDatabase(disk, { timers: world.timers, signal });
+      return streamDatabase(disk, { timers: world.timers, logger: world.logger, signal });
     });
   }
 

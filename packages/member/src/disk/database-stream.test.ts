@@ -39,8 +39,15 @@ async function fixture() {
     for (const callback of due) callback();
   };
   const stopping = new AbortController();
-  const database = await streamDatabase(disk, { timers, signal: stopping.signal });
-  state.isOpened = true;
+  const warnings: string[] = [];
+  const logger = { warn: (message: string) => void warnings.push(message) };
+  const open = async () => {
+    state.isOpened = false;
+    const opened = await streamDatabase(disk, { timers, logger, signal: stopping.signal });
+    state.isOpened = true;
+    return opened;
+  };
+  const database = await open();
   const chunks: Uint8Array[] = [];
   let offset = 0;
   const read = (length: number): void => {
@@ -52,7 +59,20 @@ async function fixture() {
     assert.equal(Buffer.compare(concatBytes(chunks), expected), 0);
   };
   const files = () => fileSystem.list(SNAP_DIRECTORY);
-  return { database, fileSystem, put, state, pending, stopping, step, read, assertComplete, files };
+  return {
+    database,
+    fileSystem,
+    put,
+    state,
+    pending,
+    stopping,
+    step,
+    read,
+    assertComplete,
+    files,
+    open,
+    warnings,
+  };
 }
 
 test("streamDatabase() needs no disk space and omits later writes", async () => {
@@ -106,3 +126,38 @@ test("streamDatabase() closes its view when the signal aborts", async () => {
   assert.deepEqual([state.openViews, pending.size], [0, 0]);
   assert.throws(() => read(1), /stopped/);
 });
+
+test("streamDatabase() spools at most two streams at a time", async () => {
+  const { database, state, step, files, open } = await fixture();
+  await open();
+  const third = await open();
+  state.storeBytes = 17 << 20;
+  step();
+  assert.equal(files().length, 2);
+  assert.throws(
+    () => third.read(0, 1),
+    (error) =>
+      error instanceof StorageError &&
+      isExportFile(error.path) &&
+      /2 other slow/.test(error.message),
+  );
+  database.close();
+  const fourth = await open();
+  state.storeBytes = 64 << 20;
+  step();
+  assert.deepEqual([files().length, fourth.read(0, 1).length], [2, 1]);
+});
+
+for (const trigger of ["timer", "abort listener"]) {
+  test(`streamDatabase() logs a cleanup error in its ${trigger} instead of throwing`, async () => {
+    const { fileSystem, state, stopping, step, read, warnings } = await fixture();
+    state.storeBytes = 17 << 20;
+    step();
+    fileSystem.remove = () => assert.fail("EIO");
+    fileSystem.freeBytes = () => 0;
+    if (trigger === "timer") step();
+    else stopping.abort(new Error("stopped"));
+    assert.deepEqual(warnings, ["failed to clean up a snapshot stream"]);
+    assert.throws(() => read(1), trigger === "timer" ? /no space left/ : /stopped/);
+  });
+}

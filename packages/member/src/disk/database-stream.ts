@@ -4,7 +4,7 @@
  * The bytes are encoded on demand from a view of the store, so normally no disk space is needed. While
  * the view is open, LMDB cannot reuse freed pages. If the store grows too much before the reader has
  * finished, the unread remainder is therefore spooled to a temporary file and the view is closed. If
- * the disk has no space for that file, the stream fails.
+ * the disk has no space for that file, or MAX_SPOOLS such files exist already, the stream fails.
  */
 
 import { assert, type TimerHandle, type Timers } from "@kvorum/base";
@@ -14,8 +14,10 @@ import {
   type OpenFile,
   pinnedGrowthLimit,
   requireFreeSpace,
+  StorageError,
 } from "@kvorum/storage";
 import { readKeyspaceImage } from "@kvorum/store";
+import type { Logger } from "@kvorum/telemetry";
 import { describe, type ExportedDatabase, flushedView, temporaryPath } from "./database-export.ts";
 import type { Disk } from "./disk.ts";
 
@@ -31,9 +33,15 @@ export interface StreamedDatabase extends ExportedDatabase {
 const GROWTH_CHECK_MS = 200;
 /** Bytes spooled per event-loop iteration. */
 const SPOOL_SLICE_BYTES = 256 << 10;
+/** Spool files per member. Each can be almost as large as the store. */
+const MAX_SPOOLS = 2;
+
+/** The paths of each member's spool files. */
+const spoolPaths = new WeakMap<Disk, Set<string>>();
 
 interface StreamPorts {
   readonly timers: Timers;
+  readonly logger: Pick<Logger, "warn">;
   /** Closes the stream, also after it has been opened. */
   readonly signal: AbortSignal;
 }
@@ -97,17 +105,27 @@ class SpoolingReader {
     return target.subarray(0, count);
   }
 
-  /** Later reads throw `reason`. */
+  /** Later reads throw `reason`. Never throws, because timers and the abort listener call it. */
   close(reason: unknown): void {
     if (this.#closed !== null) return;
     this.#closed = { reason };
     const { disk, path, signal, view } = this.#options;
     this.#timer.cancel();
     signal.removeEventListener("abort", this.#onAbort);
-    view.close();
-    if (this.#spool === null) return;
-    this.#spool.file.close();
-    disk.fileSystem.remove(path);
+    this.#logOnError(() => view.close());
+    const spool = this.#spool;
+    if (spool === null) return;
+    this.#logOnError(() => spool.file.close());
+    this.#logOnError(() => disk.fileSystem.remove(path));
+    spoolPaths.get(disk)?.delete(path);
+  }
+
+  #logOnError(cleanUp: () => void): void {
+    try {
+      cleanUp();
+    } catch (error) {
+      this.#options.logger.warn("failed to clean up a snapshot stream", { error: String(error) });
+    }
   }
 
   readonly #onAbort = (): void => this.close(this.#options.signal.reason);
@@ -141,11 +159,25 @@ class SpoolingReader {
     const offset = this.#takenBytes;
     // Checked for every slice, because other exports and the member use the same disk.
     requireFreeSpace(disk.fileSystem, { path, sizeBytes: stream.sizeBytes - offset });
-    this.#spool ??= { file: disk.fileSystem.open(path, "create"), offset };
+    this.#spool ??= { file: this.#createSpoolFile(), offset };
     const count = this.#take(buffer);
     this.#spool.file.write(offset - this.#spool.offset, buffer, count);
     if (this.#takenBytes === stream.sizeBytes) return;
     this.#timer = timers.soon(() => this.#closeOnError(() => this.#spoolSlice(buffer)));
+  }
+
+  #createSpoolFile(): OpenFile {
+    const { disk, path } = this.#options;
+    const paths = spoolPaths.get(disk) ?? new Set<string>();
+    if (paths.size >= MAX_SPOOLS) {
+      const cause = new Error(
+        `the store grew during the transfer, and ${MAX_SPOOLS} other slow snapshot transfers already use temporary files; retry later`,
+      );
+      throw new StorageError("write-failed", { action: "create", path, cause });
+    }
+    const file = disk.fileSystem.open(path, "create");
+    spoolPaths.set(disk, paths.add(path));
+    return file;
   }
 
   /** The next `read` reports the error. */
