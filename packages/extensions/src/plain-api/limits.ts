@@ -54,6 +54,10 @@ export const LOCK_RETRY_DELAY_MS = 100;
 
 /** Requests that are waiting for other members. Further requests wait, which bounds the connections. */
 export const MAX_CONCURRENT_REMOTE_REQUESTS = 8;
+/** Calls forwarded by `/rpc?member=`. They have separate slots, so that they cannot block `/cluster`. */
+export const MAX_CONCURRENT_FORWARDED_CALLS = 8;
+/** The timeout of a forwarded call. It must allow for the defragmentation of a large store. */
+export const FORWARDED_CALL_TIMEOUT_MS = 30 * 60_000;
 /** The timeout for connecting to another member's client URL, and for its status. */
 export const REMOTE_STATUS_TIMEOUT_MS = 2000;
 /** Items in a page of lease details or lock queues. Each lease costs a request to the leader. */

@@ -12,6 +12,7 @@ test("429 and 503 are reserved for writes that had no effect", () => {
 
 test("a write with an unexpected error may have happened, unlike a rejected write or a read", () => {
   assert.equal(problemOfCall(GrpcStatus.Internal, "unexpected", "write").status, 504);
+  assert.equal(problemOfCall(GrpcStatus.DeadlineExceeded, "timed out", "write").status, 504);
   assert.equal(problemOfCall(GrpcStatus.Internal, "unexpected", "read").status, 503);
   assert.equal(problemOfCall(GrpcStatus.Unavailable, "rejected", "write").status, 503);
 });

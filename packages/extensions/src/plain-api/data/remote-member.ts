@@ -18,7 +18,7 @@ import {
 import { GrpcStatus } from "@kvorum/proto";
 import type * as pb from "@kvorum/proto/etcdserverpb";
 import type { ServerConfig } from "@kvorum/server/extension";
-import { REMOTE_STATUS_TIMEOUT_MS } from "../limits.ts";
+import { FORWARDED_CALL_TIMEOUT_MS, REMOTE_STATUS_TIMEOUT_MS } from "../limits.ts";
 import { Problem, problemOfCall } from "../problems.ts";
 import type { Calls } from "./calls.ts";
 
@@ -29,7 +29,7 @@ export async function statusOfMember(calls: Calls, member: pb.Member): Promise<p
   return status;
 }
 
-/** Sends an empty request unless `method` encodes its own. There is no timeout. @throws Problem */
+/** Sends an empty request unless `method` encodes its own. @throws Problem */
 export async function callMember<Response>(
   calls: Calls,
   member: pb.Member,
@@ -37,7 +37,7 @@ export async function callMember<Response>(
 ): Promise<Response> {
   const { channel, metadata } = await connect(calls, member);
   try {
-    const options = { metadata, timeoutMs: null, signal: calls.signal };
+    const options = { metadata, timeoutMs: FORWARDED_CALL_TIMEOUT_MS, signal: calls.signal };
     return method.decode(await channel.unary(method.path, method.encode({}), options));
   } catch (error) {
     if (!(error instanceof CallFailure)) throw error;

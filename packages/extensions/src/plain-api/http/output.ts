@@ -3,6 +3,7 @@
 import type { Timers } from "@kvorum/base";
 import { type HttpExchange, IncompleteRequests, OutputStall } from "@kvorum/server/extension";
 import {
+  MAX_CONCURRENT_FORWARDED_CALLS,
   MAX_CONCURRENT_PAGES,
   MAX_CONCURRENT_REMOTE_REQUESTS,
   OUTPUT_STALL_MS,
@@ -17,6 +18,7 @@ const SWEEP_INTERVAL_MS = 1000;
 export class OutputBudget {
   readonly timers: Timers;
   readonly remoteRequests = new Slots(MAX_CONCURRENT_REMOTE_REQUESTS);
+  readonly forwardedCalls = new Slots(MAX_CONCURRENT_FORWARDED_CALLS);
   readonly #maxUnsentBytes: number;
   readonly #unsent: IncompleteRequests;
   readonly #holders = new Set<ResponseOutput>();
