@@ -1,7 +1,12 @@
 /** `@kvorum/backup/control`: what a member needs in order to run an archiver. It loads no store. */
 
 export type { ChainSummary, FullSummary, PointSummary } from "./archive/summary.ts";
-export { type Location, parseLocation, type S3Settings } from "./destination/location.ts";
+export {
+  endpointOrigin,
+  type Location,
+  parseLocation,
+  type S3Settings,
+} from "./destination/location.ts";
 export { messageOf } from "./errors.ts";
 export { type BackupProcess, startProcess } from "./writer/child-process.ts";
 export type {

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { parseLocation } from "./location.ts";
+import { endpointOrigin, parseLocation } from "./location.ts";
 
 test("parseLocation normalizes URLs and paths", () => {
   const directory = { kind: "directory", path: "/a b/c", url: "file:///a%20b/c" };
@@ -39,4 +39,14 @@ test("parseLocation rejects what it could misread, and never repeats credentials
   assert.throws(() => parseLocation("s3://id:se/cret@bucket"), {
     message: "the backup URL must not contain credentials",
   });
+});
+
+test("endpointOrigin prefers the flag to the environment, normalizes, and omits credentials", () => {
+  const environment = { AWS_ENDPOINT_URL: "http://b.test:9000/" };
+  assert.equal(
+    endpointOrigin({ endpoint: "https://id:secret@A.test:443/" }, environment),
+    "https://a.test",
+  );
+  assert.equal(endpointOrigin({ endpoint: "" }, environment), "http://b.test:9000");
+  assert.equal(endpointOrigin({ endpoint: "" }, {}), "");
 });

@@ -20,6 +20,26 @@ export interface S3Settings {
   readonly credentialsCommand: string;
 }
 
+type Variables = Readonly<Record<string, string | undefined>>;
+
+/** Returns the endpoint from the flag or the environment, unvalidated. Empty for AWS. */
+export function configuredEndpoint(
+  { endpoint }: Pick<S3Settings, "endpoint">,
+  environment: Variables,
+): string {
+  return endpoint || environment["AWS_ENDPOINT_URL_S3"] || environment["AWS_ENDPOINT_URL"] || "";
+}
+
+/** Returns the configured endpoint, normalized for comparison and without credentials. Empty for AWS. */
+export function endpointOrigin(
+  settings: Pick<S3Settings, "endpoint">,
+  environment: Variables,
+): string {
+  const endpoint = configuredEndpoint(settings, environment);
+  if (endpoint === "") return "";
+  return URL.canParse(endpoint) ? new URL(endpoint).origin : "invalid";
+}
+
 const FORMS = "use file:///DIRECTORY or s3://BUCKET/PREFIX";
 
 /** Also accepts a plain directory path. @throws BackupError */

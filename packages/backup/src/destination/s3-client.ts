@@ -18,7 +18,7 @@ import {
   S3_REQUEST_TIMEOUT_MS,
   S3_RETRY_MS,
 } from "../limits.ts";
-import type { S3Settings } from "./location.ts";
+import { configuredEndpoint, type S3Settings } from "./location.ts";
 import { type CredentialsSource, type Environment, openCredentials } from "./s3-credentials.ts";
 
 export interface S3Request {
@@ -103,10 +103,7 @@ export function bucketAddress(
   if (!/^[\w-]+$/.test(region))
     throw new BackupError(`invalid S3 region ${JSON.stringify(region)}`);
   const endpoint =
-    settings.endpoint ||
-    environment["AWS_ENDPOINT_URL_S3"] ||
-    environment["AWS_ENDPOINT_URL"] ||
-    `https://s3.${region}.amazonaws.com`;
+    configuredEndpoint(settings, environment) || `https://s3.${region}.amazonaws.com`;
   if (!/^https?:\/\/[^/@?#]+\/?$/i.test(endpoint) || !URL.canParse(endpoint)) {
     throw new BackupError(
       "the S3 endpoint must have the form https://HOST[:PORT] or http://HOST[:PORT]",

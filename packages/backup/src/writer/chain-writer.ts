@@ -36,6 +36,8 @@ export class ChainWriter {
   readonly #context: WriterContext;
   readonly #reader: CommittedLogReader;
   #tail: Tail;
+  /** Entries whose encoding has failed, with their marks. The reader is already past them. */
+  #unencoded: { readonly entries: raftpb.Entry[]; readonly marks: readonly Mark[] } | null = null;
   /** A segment whose upload has failed. The reader is already past its entries. */
   #unsent: Awaited<ReturnType<typeof encodeSegment>> | null = null;
 
@@ -117,12 +119,21 @@ export class ChainWriter {
   }
 
   async #nextSegment(marks: readonly Mark[]) {
+    if (this.#unencoded === null) {
+      const limit = marks.at(-1);
+      if (limit === undefined || limit.index <= this.#tail.index) return null;
+      const entries = this.#reader.read(limit, SEGMENT_BYTES);
+      if (entries.length === 0) return null;
+      this.#unencoded = { entries, marks };
+    }
+    const segment = await this.#encode(this.#unencoded.entries, this.#unencoded.marks);
+    this.#unencoded = null;
+    return segment;
+  }
+
+  #encode(entries: raftpb.Entry[], marks: readonly Mark[]) {
     const tail = this.#tail;
-    const limit = marks.at(-1);
-    if (limit === undefined || limit.index <= tail.index) return null;
-    const entries = this.#reader.read(limit, SEGMENT_BYTES);
-    const last = entries.at(-1)?.Index;
-    if (last === undefined) return null;
+    const last = entries.at(-1)!.Index;
     const { member, settings } = this.#context;
     const bound = marks.find(({ index }) => index >= last)!;
     const fields = {

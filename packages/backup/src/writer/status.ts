@@ -12,6 +12,8 @@ export const ADMIN_CALLS = {
 
 export interface MemberBackupStatus extends ArchiverStatus {
   readonly destination: string;
+  /** The origin of the S3 service. Empty for AWS and for a directory. */
+  readonly endpoint: string;
   readonly role: "writer" | "standby";
   /** The member is in contact with the leader and, if it is the writer, makes progress. */
   readonly healthy: boolean;

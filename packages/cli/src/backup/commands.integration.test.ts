@@ -157,6 +157,9 @@ test("an archive in a directory", async (t) => {
       (await backup(...words)).stdout,
       /of the cluster's history.*3 to create, 0 to revert, 2 to skip/s,
     );
+    const byRevision = ["undelete", ...via, "--prefix=app/", `--revision=${before.revision}`];
+    assert.match((await backup(...byRevision)).stdout, /Source: .* of the cluster's history/);
+    assert.match((await backup(...byRevision, from)).stdout, /Source: .* of chain /);
     assert.deepEqual(await contents(), ["app/b=new"]);
 
     await etcd.client.unary(kv.compact, { revision });

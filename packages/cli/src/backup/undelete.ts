@@ -51,7 +51,10 @@ export const run = defineRun(async (session) => {
   );
 });
 
-/** Runs `body` with the cluster's own history if that has the state, and otherwise with the archive. */
+/**
+ * Runs `body` with the cluster's own history if that has the state, and otherwise with the archive.
+ * A revision refers to the archive if the user names one, because a restored cluster reuses revisions.
+ */
 async function withPast(
   session: Session,
   client: Client,
@@ -59,7 +62,8 @@ async function withPast(
   prefix: Uint8Array,
   body: (past: Past) => Promise<number>,
 ): Promise<number> {
-  if (target.kind === "revision" && session.flags.string("chain") === "") {
+  const namesArchive = session.flags.isChanged("from") || session.flags.string("chain") !== "";
+  if (target.kind === "revision" && !namesArchive) {
     const live = await livePast(client, target.value, prefix);
     if (live !== null) return body(live);
     if (!hasArchive(session)) {

@@ -5,6 +5,7 @@ import {
   type BackupSettings,
   type ChainSummary,
   type ClusterBackupStatus,
+  endpointOrigin,
   type MemberBackupStatus,
   messageOf,
   type NewFull,
@@ -38,6 +39,7 @@ export class Backups {
   lastVerifiedMs = 0;
   readonly #host: ExtensionHost<Flags>;
   readonly #settings: BackupSettings;
+  readonly #endpoint: string;
   readonly #takeoverMs: number;
   readonly #retention: { firstIndex: number; readonly maxBytes: number };
   #status = IDLE;
@@ -52,6 +54,8 @@ export class Backups {
   constructor(host: ExtensionHost<Flags>, settings: BackupSettings) {
     this.#host = host;
     this.#settings = settings;
+    this.#endpoint =
+      settings.location.kind === "s3" ? endpointOrigin(settings.s3, process.env) : "";
     this.#takeoverMs = Math.max(MIN_TAKEOVER_MS, TAKEOVER_INTERVALS * settings.segmentIntervalMs);
     // Members that write to a directory may not share it, so each writes chains of its own.
     this.#isWriter = settings.location.kind === "directory";
@@ -113,6 +117,8 @@ export class Backups {
       for (const report of reports) {
         const status = report.isLocal ? null : sectionOf(report);
         if (status?.destination !== this.#settings.location.url) continue;
+        // Two services can have buckets with the same name.
+        if (status.endpoint !== this.#endpoint) continue;
         peers.push(this.#candidate(report.member.ID, status));
         if (status.role === "writer" && !this.#isWriter) this.#noteArchive(status);
       }
@@ -185,6 +191,7 @@ export class Backups {
         ]),
       ),
       destination: location.url,
+      endpoint: this.#endpoint,
       role: this.#isWriter ? "writer" : "standby",
       healthy: replica.leaderSilenceMs < this.#takeoverMs && !(this.#isWriter && isStalled),
       lagSeconds: this.lagSeconds,

@@ -42,6 +42,7 @@ const schemas = {
   }),
   BackupStatus: object({
     destination: string,
+    endpoint: string,
     role: { enum: ["writer", "standby"] },
     healthy: boolean,
     lagSeconds: { type: "number", minimum: 0 },
