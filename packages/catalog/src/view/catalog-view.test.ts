@@ -91,3 +91,25 @@ test("failover prefers the local data center, then available imports in order", 
   });
   assert.deepEqual([chosen, view.failover("web")], [["dc1", "near", "far"], []]);
 });
+
+test("an instance holds only the beats of its declared checks, in any order of arrival", () => {
+  const { view, set } = loadedView();
+  let revision = 10;
+  const put = (suffix: string, value: object | null) =>
+    set(`kvorum/catalog/services/web/a/${suffix}`, value && JSON.stringify(value), ++revision);
+  const declare = (id: string) =>
+    put("definition", { address: "a:1", checks: [{ id, type: "ttl", ttlSeconds: 10 }] });
+  const instance = () => view.local.instance("web", "a")!;
+  const summary = () => [instance().state, ...instance().keys.beats.keys()];
+  put("beat/first", { state: "passing" });
+  declare("first");
+  const before = instance();
+  for (let count = 0; count < 100; count++) put(`beat/other${count}`, { state: "warning" });
+  assert.equal(instance(), before);
+  assert.deepEqual(summary(), ["passing", "first"]);
+  declare("other7");
+  assert.deepEqual(summary(), ["warning", "other7"]);
+  put("beat/other7", null);
+  assert.deepEqual(summary(), ["critical"]);
+  assert.equal(before.keys.beats.size, 1);
+});

@@ -9,6 +9,7 @@ import { MAX_VALUE_BYTES } from "../model/limits.ts";
 import { decodeListing } from "../model/listing.ts";
 import {
   type CheckerRecord,
+  type CheckResult,
   decodeBeat,
   decodeChecker,
   decodeHealth,
@@ -72,6 +73,8 @@ export class CatalogView {
   readonly #local = new ServiceTable();
   readonly #remote = new Map<string, ServiceTable>();
   readonly #instanceKeys = new Map<string, InstanceKeys>();
+  /** All beats by instance path and check ID. A beat may arrive before the definition that declares it. */
+  readonly #beats = new Map<string, Map<string, CheckResult>>();
   readonly #instancesByNode = new Map<string, Set<Instance>>();
   readonly #agents = new Map<string, NodeRecord>();
   readonly #nodeDrains = new Map<string, Drain>();
@@ -264,9 +267,14 @@ export class CatalogView {
       if (key.kind === "remote" && key.datacenter === this.layout.datacenter) return;
       const datacenter = key.kind === "remote" ? key.datacenter : this.layout.datacenter;
       const name = { datacenter, service: key.service, id: key.id };
-      const keys = withKey(this.#instanceKeys.get(pathOf(name)) ?? NO_KEYS, key, stored);
-      this.#instanceKeys.set(pathOf(name), keys);
-      batch.instances.set(pathOf(name), name);
+      const path = pathOf(name);
+      let keys = this.#instanceKeys.get(path) ?? NO_KEYS;
+      if (key.kind === "beat") {
+        this.#storeBeat(path, key.check, stored && decodeBeat(stored.value));
+        if (!keys.definition?.value.checks.some(({ id }) => id === key.check)) return;
+      } else keys = withKey(keys, key, stored);
+      this.#instanceKeys.set(path, { ...keys, beats: this.#declaredBeats(path, keys) });
+      batch.instances.set(path, name);
       return;
     }
     const { kind, name } = key;
@@ -286,6 +294,21 @@ export class CatalogView {
     }
   }
 
+  #storeBeat(path: string, check: string, beat: CheckResult | null): void {
+    const beats = this.#beats.get(path) ?? new Map<string, CheckResult>();
+    setOrDelete(beats, check, beat);
+    setOrDelete(this.#beats, path, beats.size === 0 ? null : beats);
+  }
+
+  /** Copies at most `MAX_CHECKS` beats, however many beat keys a client has written. */
+  #declaredBeats(path: string, { definition }: InstanceKeys): InstanceKeys["beats"] {
+    const all = this.#beats.get(path);
+    if (all === undefined || definition === null) return NO_KEYS.beats;
+    const declared = new Map<string, CheckResult>();
+    for (const { id } of definition.value.checks) setOrDelete(declared, id, all.get(id));
+    return declared;
+  }
+
   #rebuild(names: Iterable<FullName>, revision: number): InstanceChange[] {
     const changes: InstanceChange[] = [];
     const touched = new Map<ServiceTable, Set<string>>();
@@ -294,8 +317,7 @@ export class CatalogView {
       const keys = this.#instanceKeys.get(pathOf(name))!;
       const previous = table.instance(name.service, name.id);
       const current = buildInstance(name, keys, (node) => this.nodeFacts(node));
-      if (current === null && keys.health === null && keys.beats.size === 0)
-        this.#instanceKeys.delete(pathOf(name));
+      if (current === null && keys.health === null) this.#instanceKeys.delete(pathOf(name));
       if (previous === null && current === null) continue;
       table.set(name.service, name.id, current);
       touched.set(table, (touched.get(table) ?? new Set<string>()).add(name.service));
@@ -336,16 +358,11 @@ function decoded<Value>(
 
 function withKey(
   keys: InstanceKeys,
-  key: Extract<ParsedKey, InstanceName>,
+  key: Exclude<Extract<ParsedKey, InstanceName>, { kind: "beat" }>,
   stored: Stored<string> | null,
 ): InstanceKeys {
   if (key.kind === "definition") return { ...keys, definition: decoded(stored, decodeDefinition) };
   if (key.kind === "health") return { ...keys, health: decoded(stored, decodeHealth) };
-  if (key.kind === "beat") {
-    const beats = new Map(keys.beats);
-    setOrDelete(beats, key.check, stored && decodeBeat(stored.value));
-    return { ...keys, beats };
-  }
   const listing = stored && { ...stored, value: decodeListing(stored.value), text: stored.value };
   const isForeign = key.kind === "listing" && key.isReadOnly;
   return isForeign ? { ...keys, foreignListing: listing } : { ...keys, listing };

@@ -24,6 +24,7 @@ export interface InstanceKeys {
   readonly foreignListing: Stored<Listing> | null;
   readonly definition: Stored<Definition> | null;
   readonly health: Stored<Health> | null;
+  /** Only the beats of checks that the definition declares. */
   readonly beats: ReadonlyMap<string, CheckResult>;
 }
 
