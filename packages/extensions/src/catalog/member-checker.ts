@@ -18,6 +18,7 @@ import type { Etcd, Lease } from "@kvorum/library";
 import type { ExtensionHost } from "@kvorum/server/extension";
 import { localClient } from "../local-client/local-client.ts";
 import type { Flags } from "./flags.ts";
+import { listenerPorts } from "./listener-ports.ts";
 import type { CatalogMetrics } from "./metrics.ts";
 import { AllowList } from "./probing/allow-list.ts";
 import { writeHealth } from "./probing/health-writer.ts";
@@ -167,6 +168,7 @@ export class MemberChecker {
         ...replica.members().flatMap(({ clientURLs, peerURLs }) => [...clientURLs, ...peerURLs]),
       ];
       const ports = new Set(urls.map((url) => Number(/:(\d+)\/?$/.exec(url)?.[1])));
+      for (const port of listenerPorts(this.#host)) ports.add(port);
       this.#memberPorts = { atMs, ports };
     }
     return this.#memberPorts.ports;

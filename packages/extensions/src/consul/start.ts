@@ -1,5 +1,6 @@
 import type { ExtensionHost } from "@kvorum/server/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
+import { declareListenerPort } from "../catalog/listener-ports.ts";
 import { sharedCatalog } from "../catalog/shared-catalog.ts";
 import type { Flags } from "./flags.ts";
 import { BlockingQueries } from "./http/blocking.ts";
@@ -30,6 +31,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
     view: reader.view,
     onResponse: (status) => metrics.responses.child(String(status)).increment(),
   });
+  for (const { port } of host.flags["listen-consul-urls"]) declareListenerPort(host, Number(port));
   await host.serveHttpOn(host.flags["listen-consul-urls"], (exchange, _path, query) =>
     dispatcher.handle(exchange, query),
   );

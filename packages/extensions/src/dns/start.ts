@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import type { ExtensionHost, ServerConfig } from "@kvorum/server/extension";
 import { counter, createMetrics, gauge } from "@kvorum/telemetry";
+import { declareListenerPort } from "../catalog/listener-ports.ts";
 import { sharedCatalog } from "../catalog/shared-catalog.ts";
 import { clientFilter } from "./client-filter.ts";
 import type { Flags } from "./flags.ts";
@@ -70,6 +71,7 @@ export async function start(host: ExtensionHost<Flags>): Promise<void> {
       onDropped: () => metrics.dropped.increment(),
     });
     host.onStop(() => listener.close());
+    declareListenerPort(host, listener.port);
     host.log.info("serving DNS", {
       address: `${isIP(address.host) === 6 ? `[${address.host}]` : address.host}:${listener.port}`,
       protocols: address.protocols,
