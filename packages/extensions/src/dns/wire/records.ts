@@ -50,7 +50,10 @@ export function addressType(host: string): "A" | "AAAA" | null {
 
 /** @param address - must have an `addressType`. */
 export function addressRecord(address: string, ttl: number): DnsRecord {
-  return record({ name: ".", type: addressType(address)!, ttl, data: address });
+  const type = addressType(address)!;
+  // dns-packet misplaces the groups if `::` stands for a single one, which the canonical format avoids.
+  const data = type === "A" ? address : new URL(`http://[${address}]`).hostname.slice(1, -1);
+  return record({ name: ".", type, ttl, data });
 }
 
 /** The address in an A or AAAA record, in hexadecimal. Equal addresses yield equal strings. */
