@@ -60,3 +60,16 @@ test("extensions share the layout flags, and listings of other frameworks are re
   await sync();
   assert.equal(view.datacenter("eu")?.services.instance("pay", "1")?.address, "10.0.0.8:9000");
 });
+
+test("a definition whose key is not valid UTF-8 does not become an instance", async (t) => {
+  const { etcd, sync, view } = await startReader(t);
+  for (const id of ["\xff", "a"]) {
+    const key = Buffer.from(`kvorum/catalog/services/web/${id}/definition`, "latin1");
+    await etcd.put(key, '{"address":"10.0.0.1:1"}');
+  }
+  await sync();
+  assert.deepEqual(
+    view.local.instances("web").map(({ id }) => id),
+    ["a"],
+  );
+});
