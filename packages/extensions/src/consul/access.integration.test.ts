@@ -111,6 +111,19 @@ test("writes need the caller's permission", async (t) => {
   assert.deepEqual((await ok("GET agent/services")).json, {});
 });
 
+test("deregistration is denied if the caller may write only the listing", async (t) => {
+  const { register, send, url } = await startWithAuth(t);
+  const root = new Etcd({ endpoints: [url], user: "root", password: "pw" });
+  t.after(() => root.close());
+  await root.auth.allow("alice", "read and write", { prefix: "services/cache/" });
+  await register({ Name: "cache" }, as("root:pw"));
+  assert.equal((await send("PUT agent/service/deregister/cache", alice)).status, 403);
+  assert.equal(await root.count({ prefix: "services/cache/" }), 1);
+  assert.equal((await send("PUT agent/service/deregister/cache", as("root:pw"))).status, 200);
+  for (const prefix of ["services/cache/", "kvorum/catalog/services/cache/"])
+    assert.equal(await root.count({ prefix }), 0);
+});
+
 test("the audit log names the Consul API, the user and denials", async (t) => {
   const directory = TemporaryDirectory.create({ name: "consul-audit" });
   t.after(() => directory.remove());

@@ -6,7 +6,9 @@ import {
   type Definition,
   type Instance,
   type InstanceName,
+  instancePrefix,
   isCatalogError,
+  listingKey,
   parseDefinition,
 } from "@kvorum/catalog";
 import type { Etcd } from "@kvorum/library";
@@ -64,13 +66,13 @@ export class AgentWriter {
       };
       await this.#write(name, parseDefinition(input));
       // The ID has moved to another service.
-      for (const other of namesakes) if (!isSame(other)) await this.#writer.deregister(other);
+      for (const other of namesakes) if (!isSame(other)) await this.#delete(other);
     });
   }
 
   deregister(id: string): Promise<void> {
     return this.#retry(async () => {
-      for (const instance of this.#instancesOf(id)) await this.#writer.deregister(instance);
+      for (const instance of this.#instancesOf(id)) await this.#delete(instance);
     });
   }
 
@@ -116,6 +118,21 @@ export class AgentWriter {
         if (!isConflict || count === MAX_WRITE_ATTEMPTS) throw error;
       }
     }
+  }
+
+  /**
+   * `CatalogWriter.deregister` deletes only the listing if the caller may not delete the definition. The
+   * checker would list the instance again, so such a request must be denied instead.
+   */
+  async #delete(instance: Instance): Promise<void> {
+    if (instance.definition === null) {
+      await this.#writer.deregister(instance);
+      return;
+    }
+    const listing = listingKey(this.#reader.view.layout.prefix, instance);
+    await this.#etcd.transaction({
+      do: [{ delete: listing }, { delete: { prefix: instancePrefix(instance) } }],
+    });
   }
 
   #amend(instance: Instance, changes: object): Promise<void> {
