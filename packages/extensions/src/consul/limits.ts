@@ -13,6 +13,11 @@ export const MAX_WRITE_ATTEMPTS = 16;
 /** The body of an agent request. */
 export const MAX_AGENT_BODY_BYTES = 512 << 10;
 
+/** The keys and values of one `recurse` or `keys` response, before JSON and base64 encoding. */
+export const MAX_KV_LIST_BYTES = 16 << 20;
+/** Added for each key, for its metadata. */
+export const KV_ENTRY_OVERHEAD_BYTES = 16;
+
 /** Unsent response bytes of all clients. Above it, the client that holds the most is disconnected. */
 export const MAX_UNSENT_BYTES = 128 << 20;
 

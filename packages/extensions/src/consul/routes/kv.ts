@@ -4,12 +4,20 @@ import { kv, watchMethod } from "@kvorum/client";
 import { type mvccpb, etcdserverpb as pb } from "@kvorum/proto";
 import type { ExtensionHost } from "@kvorum/server/extension";
 import type { Calls } from "../../plain-api/data/calls.ts";
-import { type Interval, ofKey, ofPrefix, toRequest } from "../../plain-api/data/ranges.ts";
-import { openView, permittedParts } from "../../plain-api/data/read-view.ts";
+import {
+  type Interval,
+  intersect,
+  keyAfter,
+  ofKey,
+  ofPrefix,
+  toRequest,
+} from "../../plain-api/data/ranges.ts";
+import { checkReadable, openView, permittedParts } from "../../plain-api/data/read-view.ts";
 import { Problem } from "../../plain-api/problems.ts";
 import { httpError } from "../errors.ts";
 import type { BlockingQueries } from "../http/blocking.ts";
 import { type ConsulRequest, jsonReply, type Reply, type Route } from "../http/route.ts";
+import { KV_ENTRY_OVERHEAD_BYTES, MAX_KV_LIST_BYTES } from "../limits.ts";
 
 const PREFIX = Buffer.from("consul/");
 
@@ -55,6 +63,7 @@ async function get(request: ConsulRequest, blocking: BlockingQueries): Promise<R
     changed: (state, signal) => nextChange(calls, interval, state.revision, signal),
   });
   return await budget.withPageSlot(async () => {
+    if (isPrefix) await calls.host.runSliced(checkListSize(calls, intervals, revision, keysOnly));
     let entries: mvccpb.KeyValue[] = [];
     for (const part of intervals) {
       const range = { ...toRequest(part), revision, keysOnly, serializable: true };
@@ -67,6 +76,36 @@ async function get(request: ConsulRequest, blocking: BlockingQueries): Promise<R
     const job = keysOnly ? keysJson(entries, target.toString(), separator) : entriesJson(entries);
     return { status: 200, body: await calls.host.runSliced(job), index };
   });
+}
+
+/**
+ * Stops reading at `MAX_KV_LIST_BYTES`. The limit of a Range call is not enough, because it applies to
+ * each interval separately, and only after the response has been built. @throws Problem
+ */
+function* checkListSize(
+  calls: Calls,
+  intervals: readonly Interval[],
+  revision: number,
+  keysOnly: boolean,
+): Generator<void, void> {
+  const { keys } = calls.host.replica;
+  let bytes = 0;
+  for (const interval of intervals) {
+    for (let rest: Interval | null = interval; rest !== null; yield) {
+      checkReadable(calls, revision);
+      const found = keys.seek(rest, revision);
+      if (found === null) break;
+      const { exists, key } = found;
+      if (exists) bytes += KV_ENTRY_OVERHEAD_BYTES + key.length;
+      if (exists && !keysOnly) bytes += keys.read(key, revision)!.value.length;
+      if (bytes > MAX_KV_LIST_BYTES)
+        throw httpError(
+          413,
+          `The result is larger than ${MAX_KV_LIST_BYTES >> 20} MiB; request a longer prefix`,
+        );
+      rest = intersect(interval, { start: exists ? keyAfter(key) : key, end: null });
+    }
+  }
 }
 
 /** The last revision that changed a key of `intervals`, including deletions, and at least 1. */
